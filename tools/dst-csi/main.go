@@ -59,13 +59,13 @@ func main() {
 	}
 }
 
-// parse reads the options, and returns the way to the API server.
+// parse reads the options, and returns the configuration of the API server's client.
 func parse(flags *flag.FlagSet) (*rest.Config, error) {
 	_ = flags.Parse(os.Args[2:])
 	if flags.NArg() > 0 {
 		return nil, fmt.Errorf("unknown argument %q. See 'dst-csi %s --help'", flags.Arg(0), flags.Name())
 	}
-	// A connection through a broken link must not hide that the link is back.
+	// Detect dead HTTP/2 connections quickly, so that the client reconnects soon after a link is back.
 	for name, seconds := range map[string]string{"HTTP2_READ_IDLE_TIMEOUT_SECONDS": "3", "HTTP2_PING_TIMEOUT_SECONDS": "3"} {
 		if os.Getenv(name) == "" {
 			os.Setenv(name, seconds)

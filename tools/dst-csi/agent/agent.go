@@ -38,7 +38,7 @@ type Config struct {
 	Machine   string // the name of its Node
 	Namespace string // of its Lease
 	Socket    string // for CSI
-	Secret    string // the folder with the entries of the Secret with the key
+	Secret    string // the folder where the Secret with the key is mounted
 	Host      dstctl.Host
 }
 
@@ -53,7 +53,7 @@ type Agent struct {
 	key     atomic.Pointer[keyState]
 
 	pool      atomic.Pointer[poolState]
-	poolMu    sync.Mutex    // one reader of LVM at a time, so that no old result wins
+	poolMu    sync.Mutex    // one reader of LVM at a time, so that an old result can't overwrite a newer one
 	poolWake  chan struct{} // holds a value if a copy may need a step
 	poolFault atomic.Pointer[poolFault]
 	version   atomic.Pointer[string] // of the module
@@ -61,25 +61,25 @@ type Agent struct {
 	unreachable atomic.Pointer[[]string] // see probePools
 
 	machineMu sync.Mutex
-	published *api.MachineStatus // what the DstMachine has got last
+	published *api.MachineStatus // the status that was last sent to the DstMachine
 
 	volumes   sync.Map    // of *volume, by name
 	snapshots sync.Map    // of backoff, by name
 	quiescing atomic.Bool // an attempt for a snapshot is under way
 }
 
-// volume is what an agent remembers of a volume. None of it must survive a restart.
+// volume is what an agent remembers of a volume. The agent works correctly if a restart loses all of it.
 type volume struct {
 	name string
 	lock chan struct{} // holds a value while someone works on the volume
 
-	quorumSince    time.Time // claims have reached a quorum since then,
-	quorumLastSeen time.Time // and last then
-	seed           string    // the replica that has led to the volume last
-	stalledSince   time.Time // it has had no quorum here since then; or zero
-	changedAt      time.Time // when its report last had news
+	quorumSince    time.Time // since when attempts to assemble have reached a quorum
+	quorumLastSeen time.Time // when an attempt last reached a quorum
+	seed           string    // the location through which the volume was last found
+	stalledSince   time.Time // since when the volume has had no quorum here; or zero
+	changedAt      time.Time // when a changed report was last sent
 
-	endTrim atomic.Pointer[context.CancelFunc] // needs no lock
+	endTrim atomic.Pointer[context.CancelFunc] // cancels a running fstrim; needs no lock
 }
 
 const (
@@ -92,7 +92,8 @@ func (a *Agent) volume(name string) *volume {
 	return entry.(*volume)
 }
 
-// lock waits until nobody else works on a volume. The caller must call unlock, and run no LVM before.
+// lock waits until nobody else works on a volume. The caller must call unlock, and must run no LVM
+// command while it holds the lock.
 func (a *Agent) lock(ctx context.Context, name string) (*volume, error) {
 	vol := a.volume(name)
 	select {
@@ -168,13 +169,14 @@ func (a *Agent) watchModule(ctx context.Context) error {
 	return nil
 }
 
-// A file in the host's /run says that a volume is staged. It outlasts the agent, but not a reboot.
-// It has the token and the staging path, and is empty while the machine still waits for the volume.
+// stageFile returns the file in the host's /run that says that a volume is staged. The file outlasts the
+// agent, but not a reboot. It has the token and the staging path, and is empty while the machine still
+// waits for the volume.
 func (a *Agent) stageFile(name string) string {
 	return a.Host.Path(filepath.Join(stageRoot, filepath.Base(name)))
 }
 
-// use returns the stage of a volume on this machine, or nil.
+// use returns the state of a volume that is staged on this machine, or nil.
 func (a *Agent) use(name string) *api.Use {
 	text, err := os.ReadFile(a.stageFile(name))
 	if err != nil {

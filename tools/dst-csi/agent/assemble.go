@@ -17,20 +17,21 @@ import (
 	"dst.internal/csi/dstctl"
 )
 
-// An assembly is the lock of a volume, and the only fence. The driver never gives --takeover,
-// volume recover or --overwrite.
+// To assemble a volume is the only way in which the driver locks it, or fences another machine. The
+// driver never uses --takeover, --overwrite or "dstctl volume recover".
 
 const (
 	silenceSeconds = "10" // seconds for which most replicas must have heard no writer
-	// After an outage of the network, all replicas are silent. A primary that lives is back within
-	// a second or two. So a claim that would fence it must first have reached the replicas for longer.
+	// After an outage of the network, no replica has heard the primary, although it may be alive. A live
+	// primary reconnects within a second or two. So before an assembly that would fence it, dry runs
+	// must have reached a quorum for this long.
 	stableQuorumTime = 6 * time.Second
 )
 
 var errQuorumNotStable = &dstctl.Error{Code: dstctl.Busy, Text: "its last user may still return"}
 
-// Another file in the host's /run says that the agent has started a volume. The agent stops no other
-// volume, because a person may have started it for a repair.
+// startFile returns the file in the host's /run that says that the agent has started a volume. The agent
+// does not stop a volume without this file, because a person may have started it for a repair.
 func (a *Agent) startFile(name string) string { return a.stageFile(name) + ".started" }
 
 func (a *Agent) hasStarted(name string) bool {
@@ -60,7 +61,8 @@ func (a *Agent) runStopCommand(name string, options ...string) error {
 	return err
 }
 
-// locationOf returns how this machine names a replica of the volume; empty if it has no export.
+// locationOf returns the argument of dstctl by which this machine reaches the replica on a machine;
+// empty if the replica has no export.
 func (a *Agent) locationOf(v *api.DstVolume, machine string) string {
 	c := v.Status.Copies[machine]
 	if c.Address == "" || c.Gone {
@@ -72,7 +74,8 @@ func (a *Agent) locationOf(v *api.DstVolume, machine string) string {
 	return c.Address
 }
 
-// seeds returns the replicas, the likeliest to answer first. One is enough: it names the others.
+// seeds returns the locations of the replicas, the likeliest to answer first. One seed is enough to
+// assemble a volume, because its superblock names the other replicas.
 func (a *Agent) seeds(vol *volume, v *api.DstVolume) (locations []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -99,7 +102,7 @@ func (a *Agent) seeds(vol *volume, v *api.DstVolume) (locations []string) {
 	return locations
 }
 
-// withSeed runs a command of dstctl that needs a replica of the volume, with each until one leads there.
+// withSeed calls run with each seed in turn, until the command succeeds or finds the volume busy.
 func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) error) error {
 	var first error = &dstctl.Error{Code: dstctl.NoNode, Text: "no agent has reported a replica"}
 	for _, seed := range a.seeds(vol, v) {
@@ -108,7 +111,7 @@ func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) er
 			vol.seed = seed
 			return err
 		}
-		// A blank replica or a former member says nothing about the volume.
+		// A blank replica or a former member gives NoNode. Prefer any other error, which says more.
 		if dstctl.Code(first) == dstctl.NoNode {
 			first = err
 		}
@@ -116,8 +119,9 @@ func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) er
 	return first
 }
 
-// hasStableQuorum notes the result of a claim or a dry run that has just ended, and returns true if they have
-// reached a quorum for long. One that waits for a hung disk is no gap.
+// hasStableQuorum records the result of an assembly or a dry run that has just ended. It returns true if
+// such attempts have reached a quorum without a gap for span. The time that an attempt itself takes, for
+// example on a hung disk, is not a gap.
 func (vol *volume) hasStableQuorum(err error, began time.Time, span time.Duration) bool {
 	now := time.Now()
 	if err != nil && dstctl.Code(err) != dstctl.Busy {
@@ -142,8 +146,9 @@ func (a *Agent) otherWriterTokens(v *api.DstVolume) api.Fields {
 	return tokens
 }
 
-// tryAssemble tries once to assemble a volume here. If that would fence a machine, it first waits for
-// stableQuorumTime and delay, across calls. It returns the tokens that are fenced now, for the status.
+// tryAssemble tries once to assemble a volume here. If that would fence a machine, it fails until
+// repeated calls have seen a quorum for stableQuorumTime plus delay. It returns the tokens of the
+// machines that it has fenced, for Status.Fenced.
 func (a *Agent) tryAssemble(vol *volume, v *api.DstVolume, delay time.Duration) (api.Fields, error) {
 	fenced := a.otherWriterTokens(v)
 	if began := time.Now(); len(fenced) > 0 {
@@ -163,7 +168,7 @@ func (a *Agent) tryAssemble(vol *volume, v *api.DstVolume, delay time.Duration) 
 	})
 }
 
-// explainRefusal returns the refusal of a claim in the words of the driver's guide.
+// explainRefusal turns dstctl's refusal to assemble a volume into a message for the users of the driver.
 func (a *Agent) explainRefusal(v *api.DstVolume, err error) error {
 	others := slices.DeleteFunc(v.Writers(), func(m string) bool { return m == a.Machine })
 	var machines []string
@@ -190,8 +195,8 @@ func (a *Agent) explainRefusal(v *api.DstVolume, err error) error {
 	return err
 }
 
-// create makes the volume from copies that are all new. Without --overwrite, it can't harm one that
-// exists by now, however old the object is that this agent has read.
+// create creates the volume on its new copies. It does not pass --overwrite, so it can't harm a volume
+// that exists already, even if v is out of date.
 func (a *Agent) create(v *api.DstVolume) error {
 	var copies, all []string
 	for _, replica := range v.Spec.Replicas {
@@ -218,7 +223,8 @@ func (a *Agent) create(v *api.DstVolume) error {
 			return nil
 		}
 	}
-	// Cloned replicas know no addresses yet. And an earlier try may have come far enough.
+	// Assemble a clone, or a volume that an earlier try has created. Name all replicas, because cloned
+	// ones do not know each other's addresses yet.
 	if second := a.runStartCommand("assemble", v.Name, all...); second == nil || err == nil {
 		return second
 	}

@@ -28,21 +28,21 @@ type step struct {
 	run  func() error
 }
 
-// failure is that of the last step for a copy.
+// failure is the error of the last step for a copy.
 type failure struct {
 	err error
 	at  time.Time
 }
 
-// reconcileCopies reports each copy of this machine, and takes some of the steps that are due. It returns
-// true if it has taken any. failures has those of earlier steps, by the name of the copy.
+// reconcileCopies reports each copy of this machine, and runs some of the steps that are due. It returns true if
+// the pool must be read again. failures has the errors of earlier steps, by the name of the copy.
 func (a *Agent) reconcileCopies(ctx context.Context, pool *poolState, failures map[string]failure) bool {
 	var all api.DstVolumeList
 	if a.client.List(ctx, &all, client.UnsafeDisableDeepCopy) != nil {
 		return false
 	}
 	volumes := slices.DeleteFunc(all.Items, func(v api.DstVolume) bool { return v.ReplicaOn(a.Machine) == nil })
-	// The DstMachine says that the pool can't be read.
+	// If the pool can't be read, report no copies: the DstMachine shows that error.
 	if pool.err != nil && pool.err != errNoPool {
 		a.suspendHungExports(pool, volumes)
 		return false
@@ -68,14 +68,15 @@ func (a *Agent) reconcileCopies(ctx context.Context, pool *poolState, failures m
 		delete(failures, s.copy)
 		if err := s.run(); err != nil {
 			failures[s.copy] = failure{err, time.Now()}
-			break // a disk may hang
+			break // a disk may hang, so read the pool again before the next step
 		}
 	}
 	return len(steps) > 0 || a.testWrite(pool, volumes, len(failures) > 0)
 }
 
-// suspendHungExports makes the exports of a hung disk refuse their volumes. Otherwise each start of such a
-// volume would wait for the disk, on any machine. A command ends only when the disk answers again.
+// suspendHungExports suspends the exports of a pool whose disk hangs. Otherwise each start of their
+// volumes would wait for the disk, on any machine. The commands run in the background, because they end
+// only when the disk answers again.
 func (a *Agent) suspendHungExports(pool *poolState, volumes []api.DstVolume) {
 	if dstctl.Code(pool.err) != dstctl.Hangs || pool.suspending.Swap(true) {
 		return
@@ -87,13 +88,14 @@ func (a *Agent) suspendHungExports(pool *poolState, volumes []api.DstVolume) {
 	}
 }
 
-// While a volume is down, a copy that was replaced may be all that is left of it.
+// isToBeErased returns true if this machine must erase its copy. It keeps a replaced copy while the
+// volume is down, because that copy may be the last one.
 func (a *Agent) isToBeErased(v *api.DstVolume) bool {
 	return v.Spec.Destroy || (v.ReplicaOn(a.Machine).Phase == api.Removed && v.Status.Shown.Health != "down")
 }
 
-// planSteps returns the next step for each copy that needs one. Exports come first, also those of copies
-// without a DstVolume: their volumes may run, and wait for them.
+// planSteps returns the next step for each copy that needs one. Exports come first, even for copies
+// without a DstVolume, because a running volume may wait for them.
 func (a *Agent) planSteps(ctx context.Context, pool *poolState, volumes []api.DstVolume) (steps []step) {
 	erased := map[string]bool{}
 	for i := range volumes {
@@ -125,11 +127,12 @@ func (a *Agent) planSteps(ctx context.Context, pool *poolState, volumes []api.Ds
 	return steps
 }
 
-// reportCopy puts what the pool has of a volume into its status. failed is the error of its last step.
+// reportCopy writes the state of this machine's copy to Status.Copies. failed is the error of the copy's
+// last step.
 func (a *Agent) reportCopy(ctx context.Context, pool *poolState, v *api.DstVolume, failed error) error {
 	name := api.CopyName(v.Name, v.Spec.UUID)
 	old, lv := v.Status.Copies[a.Machine], dstctl.Find(pool.Copies, name)
-	// The address of a member is how its primary knows the machine.
+	// Keep the old address: the primary's agent needs it to match a member to its machine.
 	report := api.Copy{Address: old.Address, Gone: lv == nil && a.isToBeErased(v)}
 	if lv != nil && pool.isExported(name) {
 		report.Address, report.Size = pool.AddressOf(lv), lv.Number("bytes")
@@ -148,8 +151,8 @@ func (a *Agent) reportCopy(ctx context.Context, pool *poolState, v *api.DstVolum
 	return client.IgnoreNotFound(api.PatchStatus(ctx, a.client, v.DeepCopy(), api.Fields{"copies": api.Fields{a.Machine: report}}))
 }
 
-// testWrite changes a tag of a copy if the pool's disk is suspected, once in poolPeriod. It returns
-// true if it has done so.
+// testWrite tests whether the pool's disk accepts writes, by changing a tag of a copy. It does so only
+// if there are signs of a fault, and at most once in poolPeriod. It returns true if it has run the test.
 func (a *Agent) testWrite(pool *poolState, volumes []api.DstVolume, suspected bool) bool {
 	fault := *a.poolFault.Load()
 	suspected = suspected || fault.write != nil || slices.ContainsFunc(volumes, func(v api.DstVolume) bool {
@@ -178,7 +181,8 @@ func (a *Agent) export(lv dstctl.Copy) error {
 	return a.Host.Run(args...)
 }
 
-// reportLostCopy corrects the report of a volume that may run nowhere, before a blank copy hides the loss.
+// reportLostCopy marks this machine's copy as blank in the report, before a new, blank copy is created. If the
+// volume runs nowhere, no primary would correct the report, and the new copy would seem to be in sync.
 func (a *Agent) reportLostCopy(ctx context.Context, v *api.DstVolume) error {
 	if !v.Status.Report.IsInSync(a.Machine) {
 		return nil
@@ -193,7 +197,8 @@ func (a *Agent) reportLostCopy(ctx context.Context, v *api.DstVolume) error {
 	return api.PatchStatusOnce(ctx, a.client, v, api.Fields{"report": r})
 }
 
-// A blank copy of a volume that exists is safe: DST fills it, and never counts it as a copy before.
+// makeCopy creates this machine's replica. A blank copy of an existing volume is safe: DST resyncs it,
+// and does not count it as a copy until then.
 func (a *Agent) makeCopy(ctx context.Context, v *api.DstVolume) error {
 	if problem := a.key.Load().problem; problem != "" {
 		return errors.New(problem)
@@ -224,12 +229,12 @@ func (a *Agent) cloneCopy(v *api.DstVolume, replica api.Replica, tags map[string
 	if replica.Temporary {
 		tags["temporary"] = "yes"
 	}
-	delete(tags, "bytes") // it has the size of its snapshot
+	delete(tags, "bytes") // a cloned copy begins with the size of its snapshot
 	return a.Host.Run(append(args, tagOptions(tags, nil)...)...)
 }
 
-// missingTags returns the options of dstctl for the tags that a copy should have, and lacks. A
-// temporary copy stays as it is. While a clone is not ready, dstctl keeps its snapshot.
+// missingTags returns the options of dstctl for the tags that a copy should have, and lacks. A temporary
+// copy stays as it is. dstctl keeps the snapshot of a clone until the clone has the tag state=ready.
 func missingTags(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) []string {
 	if replica.Temporary {
 		return nil
@@ -241,7 +246,7 @@ func missingTags(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) []strin
 	return tagOptions(tags, lv)
 }
 
-// updateCopy enlarges a copy. Only then its tags get the new size.
+// updateCopy enlarges a copy if needed, and then updates its tags. So the tags never show too large a size.
 func (a *Agent) updateCopy(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) error {
 	if !replica.Witness && lv.Number("bytes") < v.Spec.Size {
 		err := a.Host.Run("copy", "grow", lv.Text("name"), "--size", decimal(v.Spec.Size), "--max-size", decimal(v.Spec.MaxSize))

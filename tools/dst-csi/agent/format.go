@@ -26,7 +26,7 @@ func signature(device string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	// blkid says the same of a blank device, and of one that it can't read.
+	// Read the device first, because blkid gives the same result for a blank device and for an unreadable one.
 	if _, err := io.CopyN(io.Discard, file, 1<<20); err != nil {
 		return "", fmt.Errorf("can't read the start of the volume: %w", err)
 	}
@@ -40,7 +40,8 @@ func signature(device string) (string, error) {
 	return strings.Join(strings.Fields(string(out)), ", "), nil
 }
 
-// mayHaveData returns true if a user may have written to the volume. v must be newer than its claim.
+// mayHaveData returns true if a user may have written to the volume. v must have been read after this
+// machine got the volume.
 func mayHaveData(v *api.DstVolume, live *dstctl.Volume) bool {
 	return live.Written > 0 && (v.Status.Formatted || v.Spec.Recovered || v.Spec.Source != nil)
 }
@@ -73,7 +74,8 @@ func (a *Agent) formatIfBlank(ctx context.Context, v *api.DstVolume, live *dstct
 	return api.PatchStatus(ctx, a.client, v, api.Fields{"formatted": true})
 }
 
-// mkfs.xfs writes its signature first, and clears sb_inprogress at its end. No kernel mounts that.
+// isUnfinishedXFS returns true if mkfs.xfs was interrupted. mkfs.xfs writes the signature first, and
+// clears sb_inprogress last. The kernel does not mount a file system with that flag.
 func isUnfinishedXFS(device string) bool {
 	const inProgress = 126
 	file, err := os.Open(device)
@@ -87,7 +89,7 @@ func isUnfinishedXFS(device string) bool {
 }
 
 func mkfs(device, fsType string) error {
-	// A small volume must be able to grow, so it gets the blocks and inodes of a large one.
+	// A small volume may grow, so it gets the block size and the inode ratio of a large file system.
 	args := []string{"-q", "-F", "-m0", "-T", "default", "-b", "4096", device}
 	if fsType == "xfs" {
 		args = []string{"-q", "-f", device}

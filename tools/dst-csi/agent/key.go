@@ -21,9 +21,9 @@ import (
 	"dst.internal/csi/api"
 )
 
-// All copies of the driver have one key. The machine proves the first secret in the file of that
-// key, and accepts all. A replacement has three steps: accept the new secret, prove it, and drop
-// the others. An agent takes a step only when all DstMachines show the step before.
+// All copies of the driver use one key, whose file may list several secrets. A machine authenticates itself with
+// the first secret, and accepts all of them. A replacement has three steps: accept the new secret, authenticate
+// with it, and drop the others. An agent takes a step only when all DstMachines show the step before.
 
 const (
 	keyName    = "kubernetes"
@@ -57,9 +57,9 @@ func readSecrets(path string) ([]string, error) {
 	return secretPattern.FindAllString(strings.ToLower(string(text)), maxSecrets), err
 }
 
-// wantedSecret returns the secret in the Secret, or "" if that is invalid. A person sets the entry "key",
-// and the controller the entry "default". That one replaces no other secret: after a loss of etcd it is
-// new, and no DstMachines say whom to wait for.
+// wantedSecret returns the secret in the Secret, or "" if it is invalid. A person sets the entry "key", and the
+// controller sets the entry "default". Only "key" may replace a secret that the machine has. After a loss of etcd,
+// "default" is newly generated, and no DstMachines say which machines a replacement must wait for.
 func (c *Config) wantedSecret() (secret string, replace bool) {
 	path := filepath.Join(c.Secret, "key")
 	if _, err := os.Stat(path); err != nil {
@@ -84,7 +84,7 @@ func findWithout(machines []api.DstMachine, sum string) string {
 // nextSecrets returns the secrets of this machine after the next step that is safe.
 func (c *Config) nextSecrets(own []string, wanted string, machines []api.DstMachine) []string {
 	sum, at := checksum(wanted), slices.Index(own, wanted)
-	// A list that lacks this machine's first step may be from before an earlier replacement.
+	// If the list does not show this machine's first step yet, it may be as old as an earlier replacement.
 	current := slices.ContainsFunc(machines, func(m api.DstMachine) bool { return m.Name == c.Machine && m.Status.NewKey == sum })
 	switch {
 	case at < 0:
@@ -97,7 +97,7 @@ func (c *Config) nextSecrets(own []string, wanted string, machines []api.DstMach
 	return []string{wanted}
 }
 
-// syncKey brings the file of the key a step closer to the Secret, and loads it unless the module has it.
+// syncKey takes the next step of a replacement in the key file, and loads the file unless the module has it.
 func (c *Config) syncKey(loaded []string, machines []api.DstMachine) (*keyState, error) {
 	const invalid = "the entry 'key' of the driver's Secret must have 64 hexadecimal digits. " + keyAdvice
 	wanted, replace := c.wantedSecret()
@@ -128,7 +128,8 @@ func (c *Config) syncKey(loaded []string, machines []api.DstMachine) (*keyState,
 	return s, nil
 }
 
-// A machine that joins during a replacement has only the new secret, so the others can't reach it yet.
+// missingOldKeyProblem returns the problem of a machine that has joined during a replacement, or "".
+// Such a machine has only the new secret, so machines that still use the old one can't reach it.
 func missingOldKeyProblem(machines []api.DstMachine, sum string) string {
 	late := findWithout(machines, sum)
 	for _, m := range machines {
@@ -140,7 +141,7 @@ func missingOldKeyProblem(machines []api.DstMachine, sum string) string {
 	return ""
 }
 
-// reconcileKey follows the Secret. The next report of the machine has the result.
+// reconcileKey applies changes of the Secret. The next update of the DstMachine shows the result.
 func (a *Agent) reconcileKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leasePeriod)
 	defer cancel()
@@ -149,7 +150,7 @@ func (a *Agent) reconcileKey(ctx context.Context) {
 	last := a.key.Load()
 	state, err := a.syncKey(last.secrets, machines.Items)
 	if err != nil {
-		// What the module has is unknown now. Without a checksum, the other machines wait.
+		// It is unknown which secrets the module has now. Report no checksum, so that the other machines wait.
 		state = &keyState{problem: err.Error()}
 	}
 	a.key.Store(state)
@@ -160,7 +161,7 @@ func writeDurably(path, text string) error {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(parent), 0o755), os.MkdirAll(parent, 0o700)); err != nil {
 		return err
 	}
-	// A file whose name begins with a dot is no key.
+	// dstctl does not take a file whose name begins with a dot for a key.
 	file, err := os.CreateTemp(parent, ".")
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ func (a *Agent) renewLease(ctx context.Context) error {
 	return nil
 }
 
-// reportMachine follows the Secret, and keeps the DstMachine true. It never waits for LVM.
+// reportMachine applies changes of the Secret, and keeps the DstMachine up to date. It never waits for LVM.
 func (a *Agent) reportMachine(ctx context.Context) error {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		a.reconcileKey(ctx)
@@ -101,7 +101,7 @@ func (a *Agent) updateMachine(ctx context.Context, pool *poolState) error {
 		return err
 	}
 	machine, key := new(api.DstMachine), client.ObjectKey{Name: a.Machine}
-	// The cache may lack the last update.
+	// Compare with a.published too, because the cache may lack the last update.
 	if reflect.DeepEqual(a.published, &status) && a.client.Get(ctx, key, machine) == nil && reflect.DeepEqual(machine.Status, status) {
 		return nil
 	}

@@ -20,7 +20,7 @@ func (a *Agent) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 	var volumes api.DstVolumeList
-	_ = a.client.List(request.Context(), &volumes) // the figures count more than their labels
+	_ = a.client.List(request.Context(), &volumes) // after an error, serve the metrics without these labels
 	claims := map[string]string{}
 	for _, v := range volumes.Items {
 		claims[fmt.Sprintf("volume=%q", v.Name)] =

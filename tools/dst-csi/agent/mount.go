@@ -22,7 +22,8 @@ import (
 // netdev makes the host's systemd unmount a file system before it stops the network.
 const netdev = "_netdev"
 
-// isMounted does not touch the file system, which may be dead, or wait for a quorum.
+// isMounted returns true if path is a mount point. It does not access the file system, which may be dead
+// or blocked without a quorum.
 func isMounted(path string) (bool, error) {
 	var stat unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, path, unix.AT_STATX_DONT_SYNC, 0, &stat)
@@ -82,7 +83,7 @@ const (
 
 // trim is the last trim of a file system.
 type trim struct {
-	writes string    // the device's count of writes before it
+	writes string    // the device's count of writes before the trim
 	next   time.Time // no trim begins earlier
 }
 

@@ -28,7 +28,8 @@ type nodeServer struct {
 }
 
 func newNodeServer(a *Agent) *nodeServer {
-	// Otherwise libmount stores netdev with the container's id of the mount, which the host does not know.
+	// With the new mount API, libmount would store netdev under the container's ID of the mount, which
+	// the host does not know.
 	os.Setenv("LIBMOUNT_FORCE_MOUNT2", "always")
 	return &nodeServer{Agent: a, mounter: mount.NewWithoutSystemd("")}
 }
@@ -93,7 +94,8 @@ func (n *nodeServer) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolume
 		return &csi.NodeStageVolumeResponse{}, err
 	}
 	use := n.use(vol.name)
-	// After a final error the kubelet does not unstage. But pods may use an earlier stage.
+	// After a final error the kubelet does not unstage, so clean up here. Skip that if the volume was
+	// staged before this call, because pods may use it.
 	if err = n.stage(ctx, vol, r); err != nil && (use == nil || !use.Running) {
 		if unmount(r.GetStagingTargetPath()) != nil || n.release(context.WithoutCancel(ctx), vol, false) != nil {
 			err = status.Error(codes.Aborted, err.Error())
@@ -129,7 +131,7 @@ func (n *nodeServer) stage(ctx context.Context, vol *volume, r *csi.NodeStageVol
 		}
 	}
 	if fsType == "xfs" {
-		options = append(options, "nouuid") // a clone has that of its origin
+		options = append(options, "nouuid") // a clone has the same file system UUID as its origin
 	}
 	if err := errors.Join(os.MkdirAll(path, 0o750), n.mounter.Mount(device, path, fsType, options)); err != nil {
 		return err
@@ -146,7 +148,8 @@ func (n *nodeServer) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVo
 	if r.GetVolumeId() == "" || r.GetStagingTargetPath() == "" {
 		return nil, rpc.Missing("volume ID, or no path")
 	}
-	// This may wait for a quorum. Meanwhile the agent must be free to ask for a fence, and to obey it.
+	// The flush may wait for a quorum, so it runs without the volume's lock. Meanwhile the agent must be
+	// able to report the stall, and to stop the volume once it is fenced.
 	if err := n.unstagePath(r.GetVolumeId(), r.GetStagingTargetPath()); err != nil {
 		return nil, err
 	}
@@ -163,7 +166,7 @@ func (n *nodeServer) unstagePath(name, path string) error {
 	if cancel := n.volume(name).endTrim.Load(); cancel != nil {
 		(*cancel)()
 	}
-	// This fails for a volume that is fenced, which must be unstaged all the same.
+	// Ignore errors: a fenced volume can't be flushed, but must still be unstaged.
 	if live, _, err := n.running(name); err == nil {
 		_ = n.flush(live, name)
 	}
@@ -191,7 +194,7 @@ func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVo
 	if r.GetVolumeCapability().GetBlock() != nil {
 		return &csi.NodePublishVolumeResponse{}, n.publishDevice(device, r.GetTargetPath(), readOnly)
 	}
-	// Otherwise the pod would write to the disk of the machine.
+	// Without the staged mount, the pod would write to the machine's own file system.
 	if mounted, err := isMounted(r.GetStagingTargetPath()); err != nil || !mounted {
 		return nil, errors.Join(err, status.Errorf(codes.FailedPrecondition, "volume %s is not mounted at its staging path", vol.name))
 	}
@@ -205,7 +208,8 @@ func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVo
 	return &csi.NodePublishVolumeResponse{}, n.mounter.Mount(r.GetStagingTargetPath(), r.GetTargetPath(), "", options)
 }
 
-// A read-only mount would not protect a device. The container's cgroup does, which the kubelet sets.
+// publishDevice bind-mounts a block device. A read-only mount does not prevent writes to a device. The
+// container's device cgroup does, which the kubelet sets.
 func (n *nodeServer) publishDevice(device, path string, readOnly bool) error {
 	file, err := os.OpenFile(path, os.O_CREATE, 0o600)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 const (
 	poolPeriod  = time.Minute // between two readings of a pool that nothing changes
 	poolFile    = "/etc/dst/pool.json"
-	fullPercent = 95 // dstctl makes no copy in a pool that is so full, and can fill
+	fullPercent = 95 // dstctl creates no copy in a pool that is this full, if the pool can run out of space
 )
 
 var errNoPool = errors.New("this machine has no pool")
@@ -37,7 +37,8 @@ type export struct {
 
 func (p *poolState) isExported(name string) bool { return p.exports[name].Name != "" }
 
-// poolFault has the failed changes of a pool. A disk that only reads shows in no other way.
+// poolFault has the errors of the last changes to a pool. They are the only sign of a disk that can be
+// read, but not written.
 type poolFault struct {
 	create    error // of the last new copy
 	createdAt time.Time

@@ -14,31 +14,31 @@ import (
 	"dst.internal/csi/dstctl"
 )
 
-// The agent of the primary brings the volume to what its spec says, and reports it.
+// The agent of the primary changes the volume to match its spec, and reports the volume's state.
 
 // reconcilePrimary takes the next step of a primary, and returns when to look again.
 func (a *Agent) reconcilePrimary(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (time.Duration, error) {
 	r := a.reportOf(v, live)
-	// A primary that is cut off may not know that it has a successor.
+	// A primary that is cut off may not know that it was replaced. It must not overwrite the newer report.
 	if old := v.Status.Report; old != nil && old.Generation > r.Generation && !live.Serves() {
 		return watchPeriod, nil
 	}
 	if err := a.sendReport(ctx, vol, v, r); err != nil || !live.Serves() {
 		return watchPeriod, err
 	}
-	// The reply to the report may have new addresses.
+	// sendReport has updated v, which may have new addresses. If the members differ now, report again first.
 	if !slices.Equal(r.Members, a.members(v, live)) {
 		return time.Second / 10, nil
 	}
 	if command := nextCommand(v, live, r, func(machine string) string { return a.locationOf(v, machine) }, time.Now()); command != nil {
 		return time.Second / 10, a.reportError(ctx, v, a.Host.Run(command...))
 	}
-	// One change often follows another, and not each has an event.
+	// Check again soon after a change: another one often follows, and the module has no event for some changes.
 	return min(max(time.Since(vol.changedAt), time.Second), idlePeriod), a.reportError(ctx, v, nil)
 }
 
-// nextCommand returns the arguments of dstctl for the next change of a volume, or nil. The report is
-// that of live. None of these commands accepts a loss: DST refuses each that would cost data.
+// nextCommand returns the arguments of dstctl for the next change of a volume, or nil. r is the report made from
+// live. No command has an option that accepts data loss, so DST refuses any that would lose data.
 func nextCommand(v *api.DstVolume, live *dstctl.Volume, r *api.Report, location func(string) string, now time.Time) []string {
 	small := func(m api.Member) bool {
 		return !m.Witness && (m.State != api.InSync || v.Status.Copies[m.Machine].Size < v.Spec.Size)
@@ -69,11 +69,11 @@ func nextMemberChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, loca
 			continue
 		}
 		staying++
-		// After "recover", a member without a machine may only lack the report of its agent.
+		// After "dst-csi recover", a member may have no machine only because its agent has not reported yet.
 		if m.Machine == "" && slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && location(replica.Machine) == "" }) {
 			continue
 		}
-		// Of two, the one that does not work goes first.
+		// Of several unwanted members, remove one that is not in sync first.
 		if !v.Wants(m.Machine) && (surplus == "" || m.State != api.InSync) {
 			surplus = strconv.Itoa(live.Nodes[i].Index)
 		}
@@ -126,8 +126,8 @@ func (a *Agent) reportOf(v *api.DstVolume, live *dstctl.Volume) *api.Report {
 	return r
 }
 
-// sendReport puts a report into the status if it has news. A later generation is no news, and neither
-// is the age of a problem. The progress of a resync or a move is sent each idlePeriod.
+// sendReport writes a report to the status if it has changed. A later generation does not count as a change, and
+// neither does the age of a problem. The progress of a resync or a move is sent once in idlePeriod.
 func (a *Agent) sendReport(ctx context.Context, vol *volume, v *api.DstVolume, r *api.Report) error {
 	if old := v.Status.Report.DeepCopy(); old != nil {
 		old.Generation = r.Generation

@@ -21,18 +21,17 @@ import (
 	"dst.internal/csi/api"
 )
 
-// A machine may renew its Lease although a firewall or a broken link hides its pool. It would soon have
-// the emptiest pool, and get each new copy. So each agent says which pools it can't reach.
+// A machine may renew its Lease although a firewall or a broken link hides its pool. That pool would soon be the
+// emptiest, and be chosen for each new copy. So each agent reports which pools it can't reach.
 
 const (
 	probePeriod = 30 * time.Second // for a pool that has answered
 	probeTime   = 4 * time.Second
 )
 
-// probeAddress returns false if a pool's address is one of TCP, and its machine does not answer there. A pool
-// without copies does not listen, so a TCP reset counts as an answer. A firewall's ICMP error does not,
-// although connect reports both as ECONNREFUSED. Only the socket's error queue tells them apart; see
-// IP_RECVERR in ip(7).
+// probeAddress returns false if a pool has a TCP address, and its machine does not answer there. A pool without
+// copies does not listen, so a TCP reset counts as an answer. A firewall's ICMP error does not, although connect
+// reports both as ECONNREFUSED. Only the socket's error queue tells them apart; see IP_RECVERR in ip(7).
 func probeAddress(ctx context.Context, address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Port() == "" || strings.Contains(u.Scheme, "vsock") {
@@ -64,7 +63,8 @@ func hasICMPError(socket int) bool {
 	return err == nil
 }
 
-// probePools keeps a.unreachable true. It also reports at once if the others' view of this pool changes.
+// probePools keeps a.unreachable up to date. It updates the DstMachine at once if that list changes, or
+// if the result of isUnreachable does.
 func (a *Agent) probePools(ctx context.Context) error {
 	var probedAt time.Time
 	var seen string

@@ -19,20 +19,20 @@ import (
 	"dst.internal/csi/rpc"
 )
 
-// The primary quiesces the volume, and each machine with a copy in sync takes a thin snapshot. That
-// counts only if its own superblock is from this quiesce. So no delay can make a wrong one.
+// The primary quiesces the volume, and each machine with a copy in sync takes a thin snapshot. A thin snapshot is
+// accepted only if the superblock in it is from this quiesce. So one that was taken too late is rejected.
 
 const (
-	holdersWait = 5 * time.Second  // writes wait at most so long for the agent of a copy
+	holdersWait = 5 * time.Second  // writes wait at most this long for the agent of a copy
 	minPause    = time.Second      // after the first attempt that fails
 	maxPause    = 30 * time.Second // between two attempts for one snapshot
-	partPeriod  = 10 * time.Minute // between two looks at a snapshot that is ready
+	partPeriod  = 10 * time.Minute // between two checks of a snapshot that is ready
 )
 
 // backoff spaces the attempts for one snapshot, because each attempt holds the volume's writes.
 type backoff struct {
-	ended time.Time     // the last attempt
-	pause time.Duration // doubles with each attempt, and is at least twice its length
+	ended time.Time     // when the last attempt ended
+	pause time.Duration // doubles with each attempt, and is at least twice the attempt's duration
 }
 
 // isDue returns true if the next attempt may begin. Any change of a volume ends its quiesce, and so
@@ -81,17 +81,18 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 		return err
 	}
 	if live.QuiesceMS > 0 {
-		// If the last agent was killed in an attempt, writes still wait for it.
+		// If the agent was killed during an attempt, the volume is still quiesced. Resume it.
 		if old := s.Status.Attempt; old != nil && !old.Closed && last.ended.IsZero() {
 			_ = a.Host.Run("volume", "resume", v.Name, "--generation", decimal(old.Generation))
 		}
 		return nil
 	}
-	// The snapshot of a damaged file system is still of use.
+	// Go on after an error: the snapshot of a damaged file system is still of use.
 	if err := a.flush(live, v.Name); err != nil {
 		slog.Warn("the snapshot may lack the latest files", "volume", v.Name, "error", err)
 	}
-	// LVM takes one snapshot at a time. In its queue, writes would wait, and copies would come too late.
+	// Quiesce one volume at a time, because LVM takes one snapshot at a time. While a snapshot waited
+	// for LVM, its volume's writes would wait too, and the snapshot might miss the quiesce.
 	if a.quiescing.Swap(true) {
 		return nil
 	}
@@ -127,7 +128,8 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 func (a *Agent) awaitHolders(ctx context.Context, s *api.DstSnapshot, attempt api.Attempt) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, holdersWait+2*time.Second)
 	defer cancel()
-	// The last attempt may have become ready just now, and someone may rely on its point in time.
+	// Fail if s has changed: the last attempt may have become ready just now, and someone may rely on
+	// its point in time.
 	if err := api.PatchStatusOnce(ctx, a.client, s, api.Fields{"attempt": attempt}); err != nil {
 		return nil, err
 	}
@@ -186,7 +188,8 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 			return err
 		}
 	}
-	// Otherwise each look at each old snapshot would run LVM.
+	// Use the last reading of the pool for a finished part. Otherwise each check of each old snapshot
+	// would run LVM.
 	pool := a.pool.Load()
 	if state := s.StateOn(a.Machine); pool == nil || !holds || (state != api.PartReady && state != api.PartLost) {
 		pool = a.readPool(ctx)

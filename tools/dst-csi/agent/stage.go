@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// The kubelet waits longer after each failure. So one call outlasts the silence of a dead machine.
+	// stageTime is for how long one call tries to get a volume. The kubelet backs off after each
+	// failure, so one call should last until a dead machine can be fenced.
 	stageTime = 20 * time.Second
-	// closeTime is what other programs of the machine get to close a volume that is unstaged.
+	// closeTime is how long an unstage waits for other programs of the machine to close the volume.
 	closeTime = 5 * time.Second
 )
 
@@ -54,7 +55,7 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 	if err := os.WriteFile(a.stageFile(v.Name), nil, 0o600); err != nil {
 		return nil, err
 	}
-	// An idle primary gives the volume up when it sees this.
+	// An idle primary stops the volume when it sees this new user.
 	if err := api.PatchStatus(ctx, a.client, v, api.Fields{"users": api.Fields{a.Machine: api.Use{}}}); err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 		if live, err = a.Host.Show(v.Name); err != nil || (live != nil && live.State == "fenced") {
 			return err != nil, errors.Join(err, a.stop(ctx, vol, nil, live), lostVolumeError(v.Name))
 		}
-		// It runs here already: for its upkeep, or because an agent was killed after its claim.
+		// The volume runs here already: as its idle primary, or because the agent was killed after assembling it.
 		if live.Serves() {
 			fenced = a.otherWriterTokens(v)
 		}
@@ -90,7 +91,7 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 	return live, os.WriteFile(a.stageFile(v.Name), []byte(use.Token+"\n"+path), 0o600)
 }
 
-// tryAcquire is one try of acquire, with the latest news of the other machines.
+// tryAcquire is one try of acquire. It first reads v again from the API server.
 func (a *Agent) tryAcquire(ctx context.Context, vol *volume, v *api.DstVolume) (api.Fields, error) {
 	latest, err := a.getVolume(ctx, v.Name)
 	if err != nil {
@@ -144,7 +145,7 @@ func (a *Agent) release(ctx context.Context, vol *volume, force bool) error {
 	if v != nil {
 		shortCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
-		_ = api.PatchStatus(shortCtx, a.client, v, api.Fields{"users": api.Fields{a.Machine: nil}}) // else later
+		_ = api.PatchStatus(shortCtx, a.client, v, api.Fields{"users": api.Fields{a.Machine: nil}}) // reconcileUse retries
 	}
 	return nil
 }

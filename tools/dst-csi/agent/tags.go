@@ -12,7 +12,7 @@ import (
 	"dst.internal/csi/dstctl"
 )
 
-// The tags of the logical volumes have all that it takes to make their objects again.
+// The tags of the logical volumes have all that "dst-csi recover" needs to recreate the Kubernetes objects.
 
 // LVM takes only these characters. All names of Kubernetes' objects and labels fit.
 var isTag = regexp.MustCompile(`^[A-Za-z0-9_.+/-]{1,512}$`)
@@ -40,7 +40,7 @@ func identityOf(lv dstctl.Copy) api.Identity {
 	}
 }
 
-// tagOptions returns the options of dstctl for those tags that lv lacks. It may be nil.
+// tagOptions returns the options of dstctl for those tags that lv lacks. lv may be nil.
 func tagOptions(tags map[string]string, lv dstctl.Copy) (options []string) {
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		if tags[key] != "" && lv.Text(key) != tags[key] {

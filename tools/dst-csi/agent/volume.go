@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	watchPeriod    = 5 * time.Second // between two looks at a volume that waits for its replicas
-	idlePeriod     = time.Minute     // likewise for any other volume here, unless the module has an event
+	watchPeriod    = 5 * time.Second // between two checks of a volume that waits for its replicas
+	idlePeriod     = time.Minute     // between two checks of any other volume, unless the module has an event
 	assemblePeriod = time.Second / 2
 	stallTime      = time.Minute // without a quorum; then other machines may fence this one
 )
@@ -26,7 +26,7 @@ const (
 // errWaiting says that another agent has the next step. Its report wakes this one.
 var errWaiting = errors.New("waiting for another machine")
 
-// reconcileVolume takes the next step for a volume. Without its object, all stays as it is.
+// reconcileVolume takes the next step for a volume. If the DstVolume does not exist, it changes nothing.
 func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	a.wakePool()
 	shortCtx, cancel := context.WithTimeout(ctx, assemblePeriod)
@@ -44,7 +44,7 @@ func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) 
 	if v.ReplicaOn(a.Machine) == nil && !listed && a.use(v.Name) == nil && !a.hasStarted(v.Name) && !a.isReportedPrimary(v) {
 		return reconcile.Result{}, nil
 	}
-	// Without the API server, a fenced volume must still be stopped in time.
+	// Limit calls to the API server: if it is unreachable, a fenced volume must still be stopped in time.
 	ctx, cancel = context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	next, err := a.reconcileRole(ctx, vol, v)
@@ -66,12 +66,12 @@ func (a *Agent) reconcileRole(ctx context.Context, vol *volume, v *api.DstVolume
 	if live, err = a.reconcileUse(ctx, vol, v, live); err != nil {
 		return 0, err
 	}
-	// The command of an agent that was killed may still start the volume.
+	// Remove a stale start file only after a while: the command of a killed agent may still start the volume.
 	if info, err := os.Stat(a.startFile(v.Name)); live == nil && err == nil && (v.Spec.Destroy || time.Since(info.ModTime()) > idlePeriod) {
 		_ = os.Remove(a.startFile(v.Name))
 	}
 	if !live.IsPrimary() && a.isReportedPrimary(v) {
-		// This fails if the volume has a later report by now.
+		// The patch fails with a conflict if the volume has a later report by now.
 		if err := api.PatchStatusOnce(ctx, a.client, v, api.Fields{"report": api.Fields{"stopped": true}}); err != nil {
 			return 0, err
 		}
@@ -108,8 +108,8 @@ func (a *Agent) isReportedPrimary(v *api.DstVolume) bool {
 	return r != nil && r.Primary == a.Machine && !r.Stopped && !v.Spec.Destroy
 }
 
-// isIdlePrimary returns true if this machine is to run the volume for its upkeep. Any user goes first,
-// and an agent without the API server would not hear of one.
+// isIdlePrimary returns true if this machine is to run the volume while no pod uses it. A pod has priority. So an
+// agent that can't renew its Lease gives up the role, because it would not learn of a new pod.
 func (a *Agent) isIdlePrimary(v *api.DstVolume) bool {
 	return v.Status.IdlePrimary == a.Machine && len(v.Users()) == 0 && !v.Spec.Destroy &&
 		time.Since(*a.renewed.Load()) < 5*leasePeriod
@@ -121,14 +121,14 @@ func (a *Agent) startAsIdlePrimary(vol *volume, v *api.DstVolume) error {
 	}
 	began := time.Now()
 	_, err := a.tryAssemble(vol, v, 0)
-	// Another idle primary is about to stop, or an export has just started.
+	// Busy is no error at first: the last idle primary is about to stop, or an export has just started.
 	if dstctl.Code(err) == dstctl.Busy && !vol.hasStableQuorum(err, began, 3*stableQuorumTime) {
 		return errWaiting
 	}
 	return a.explainRefusal(v, err)
 }
 
-// stop ends the volume here. The controller first gets its last report, if that is possible.
+// stop stops the volume here. It first tries to send a last report.
 func (a *Agent) stop(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) error {
 	if live == nil {
 		return nil
@@ -140,14 +140,15 @@ func (a *Agent) stop(ctx context.Context, vol *volume, v *api.DstVolume, live *d
 		_ = a.sendReport(shortCtx, vol, v, r)
 		cancel()
 	}
-	// Without a quorum it can't store that it is clean. Its users are gone, so nothing is lost.
+	// Without a quorum, a clean stop can't be recorded, so force it. The volume's users are gone, so
+	// nothing is lost.
 	if live.State == "fenced" || (live.IsPrimary() && !live.Serves()) {
 		return a.runStopCommand(vol.name, "--force")
 	}
 	return a.runStopCommand(vol.name)
 }
 
-// reportError tells the users why the upkeep of a volume does not go on.
+// reportError writes err to Status.Error, or clears that field.
 func (a *Agent) reportError(ctx context.Context, v *api.DstVolume, err error) error {
 	text := ""
 	if err == errWaiting {
@@ -161,8 +162,9 @@ func (a *Agent) reportError(ctx context.Context, v *api.DstVolume, err error) er
 	return errors.Join(err, api.PatchStatus(ctx, a.client, v, api.Fields{"error": text}))
 }
 
-// fence takes the volume from its user for a moment, if the kernel agrees. Each machine with a replica
-// tries that, since any of them may be cut off, too. They take turns, so that they do not collide.
+// fence takes the volume from its user by assembling it here, if the kernel module allows that, and then
+// stops it. Each machine with a replica tries to fence, because any of them may be cut off, too. Each
+// waits for a different time, so that they do not collide.
 func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error {
 	writers := v.Writers()
 	if len(writers) == 0 || slices.Contains(writers, a.Machine) {
@@ -172,7 +174,7 @@ func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error 
 	turn := slices.IndexFunc(others, func(replica api.Replica) bool { return replica.Machine == a.Machine })
 	fenced, err := a.tryAssemble(vol, v, time.Duration(turn)*2*time.Second)
 	if err != nil {
-		return nil // it is still in use, or has no quorum. The controller's summary says so
+		return nil // the volume is still in use, or has no quorum. Status.Shown says so
 	}
 	err = api.PatchStatus(ctx, a.client, v, api.Fields{"fenced": fenced})
 	live, showErr := a.Host.Show(v.Name)
@@ -182,7 +184,8 @@ func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error 
 	return errors.Join(err, a.stop(ctx, vol, v, live))
 }
 
-// reconcileUse ends a volume that this machine has lost, and reports its stage. It returns what runs then.
+// reconcileUse stops a volume that this machine has lost, and updates this machine's entry in
+// Status.Users. It returns live, or nil if it has stopped the volume.
 func (a *Agent) reconcileUse(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (*dstctl.Volume, error) {
 	use := a.use(v.Name)
 	old, listed := v.Status.Users[a.Machine]
@@ -192,7 +195,7 @@ func (a *Agent) reconcileUse(ctx context.Context, vol *volume, v *api.DstVolume,
 		vol.stalledSince = time.Now()
 	}
 	exclusive := use != nil && use.Running && !v.Spec.Shared
-	// Its requests fail then, so that the pod can end. The dead mount stays until it is unstaged.
+	// Stop a fenced volume, so that its I/O fails and the pod can end. The dead mount stays until it is unstaged.
 	if live != nil && !v.Spec.Shared && (live.State == "fenced" ||
 		(exclusive && v.Status.Fenced[a.Machine] == use.Token && !live.Serves())) {
 		if err := a.stop(ctx, vol, nil, live); err != nil {

@@ -3,8 +3,8 @@
 // Package api has the objects through which the controller and the agents talk. A machine is a
 // Kubernetes Node, and a replica is the copy or the witness that a volume has on a machine.
 //
-// The controller writes each spec. Each field of a status has one writer, which its comment names.
-// The superblocks alone say which copy is good, so no object here can make two writers.
+// The controller writes each spec. Each field of a status has one writer, which its comment names. Only
+// the superblocks decide which copy is up to date, so a wrong object can't give a volume two writers.
 //
 // +kubebuilder:object:generate=true
 // +groupName=dst.internal
@@ -29,7 +29,7 @@ import (
 const (
 	Group  = "dst.internal"
 	Driver = "csi." + Group
-	// MachineKey is the topology label of a Node, and the label of its Lease and its guard.
+	// MachineKey is the topology label of a Node. It also labels the machine's Lease and its guard pod.
 	MachineKey = Group + "/machine"
 	// AgentKey is the topology label of all volumes. A Node has it, with "true", while its agent runs.
 	AgentKey = Group + "/agent"
@@ -41,7 +41,7 @@ const (
 	Evacuate = Group + "/evacuate"
 )
 
-// Scheme returns the types of Kubernetes, and these.
+// Scheme returns the built-in types of Kubernetes and the types of this package.
 func Scheme() *runtime.Scheme {
 	version := schema.GroupVersion{Group: Group, Version: "v1"}
 	scheme.Scheme.AddKnownTypes(version, &DstVolume{}, &DstVolumeList{}, &DstSnapshot{},
@@ -54,8 +54,8 @@ func Scheme() *runtime.Scheme {
 // +kubebuilder:object:generate=false
 type Fields = map[string]any
 
-// PatchStatus changes some fields of the status, and updates object. It fails if another object has
-// the name by now.
+// PatchStatus changes some fields of the status, and updates object. It fails if the object was deleted
+// and another one was created with the same name.
 func PatchStatus(ctx context.Context, c client.Client, object client.Object, status Fields) error {
 	return patch(ctx, c, object, Fields{"uid": object.GetUID()}, status)
 }

@@ -40,29 +40,29 @@ type DstMachineList struct {
 type MachineStatus struct {
 	// Pool is the name of the thin pool, without its group; empty if there is none.
 	Pool string `json:"pool,omitempty"`
-	// Address is where its exports listen.
+	// Address is where the pool's exports listen.
 	Address string `json:"address,omitempty"`
-	// Free is what it can still promise, in bytes.
+	// Free is the space that the pool can still reserve for new copies, in bytes.
 	Free int64 `json:"free,omitempty"`
-	// ShownFree is the same, for people.
+	// ShownFree is Free with a unit, for "kubectl get".
 	ShownFree string `json:"shownFree,omitempty"`
-	// BlockSize is that of the pool's sectors, in bytes.
+	// BlockSize is the sector size of the pool, in bytes.
 	BlockSize int64 `json:"blockSize,omitempty"`
-	// Version is that of the module that runs, such as "1.0.2".
+	// Version is the version of the loaded kernel module, such as "1.0.2".
 	Version string `json:"version,omitempty"`
-	// Key is the checksum of the secret that the machine proves.
+	// Key is the checksum of the secret with which the machine authenticates itself.
 	Key string `json:"key,omitempty"`
-	// NewKey is that of the Secret, until a replacement ends.
+	// NewKey is the checksum of the new secret while the key is being replaced.
 	NewKey string `json:"newKey,omitempty"`
-	// Problem is why it gets no new replicas.
+	// Problem is why the machine gets no new replicas.
 	Problem string `json:"problem,omitempty"`
-	// PoolFailed says that the copies in the pool do not work either, or can't be reached.
+	// PoolFailed says that the existing copies in the pool do not work, or can't be reached.
 	PoolFailed bool `json:"poolFailed,omitempty"`
 	// Unreachable are the machines whose pool this one can't reach.
 	Unreachable []string `json:"unreachable,omitempty"`
-	// Orphans are its copies that no DstVolume names. They stay until a person removes them.
+	// Orphans are the copies in the pool that no DstVolume names. They stay until a person removes them.
 	Orphans []Orphan `json:"orphans,omitempty"`
-	// OrphanSnapshots are likewise.
+	// OrphanSnapshots are the snapshots in the pool that no DstSnapshot describes.
 	OrphanSnapshots []OrphanSnapshot `json:"orphanSnapshots,omitempty"`
 }
 

@@ -33,45 +33,46 @@ type DstSnapshotList struct {
 	Items []DstSnapshot `json:"items"`
 }
 
-// SnapshotSpec says of what a snapshot is.
+// SnapshotSpec names the volume of a snapshot.
 type SnapshotSpec struct {
 	// Volume is the name of the DstVolume, which may be deleted.
 	Volume string `json:"volume"`
-	// UUID is that of the volume.
+	// UUID is the volume's UUID.
 	UUID string `json:"uuid"`
-	// MaxSize is that of the volume, and so of each clone.
+	// MaxSize is the volume's maximum size. Each clone inherits it.
 	MaxSize int64 `json:"maxSize"`
-	// BlockSize is likewise.
+	// BlockSize is the volume's sector size. Each clone inherits it.
 	BlockSize int64 `json:"blockSize,omitempty"`
-	// Clone is the DstVolume for which alone it is taken. It is destroyed when that exists.
+	// Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The
+	// snapshot is destroyed when the clone no longer needs it.
 	Clone string `json:"clone,omitempty"`
-	// Recovered says that the object was made from the disks. It is never taken again.
+	// Recovered says that "dst-csi recover" made the object from the disks. The snapshot is never taken again.
 	Recovered bool `json:"recovered,omitempty"`
 	// Destroy erases the snapshot.
 	Destroy bool `json:"destroy,omitempty"`
 }
 
-// SnapshotStatus says how far a snapshot is.
+// SnapshotStatus is the progress of a snapshot.
 type SnapshotStatus struct {
-	// Attempt is the last one of a primary.
+	// Attempt is the latest attempt to take the snapshot. The primary's agent writes it.
 	Attempt *Attempt `json:"attempt,omitempty"`
 	// Parts has an entry from each agent that takes part.
 	Parts map[string]Part `json:"parts,omitempty"`
-	// Copies is the controller's count of the machines that have it, and are not away.
+	// Copies is the controller's count of the machines that have the snapshot, and whose pool works.
 	Copies int `json:"copies,omitempty"`
 }
 
-// Attempt is one quiesce of the volume.
+// Attempt is one try to take a snapshot, during one quiesce of the volume.
 type Attempt struct {
 	// ID has 8 hexadecimal digits. It is a part of the names in the pools.
 	ID string `json:"id"`
-	// Generation is that of the quiesce.
+	// Generation is the volume's generation during the quiesce.
 	Generation int64 `json:"generation"`
-	// Size is that of the volume, in bytes.
+	// Size is the size of the volume, in bytes.
 	Size int64 `json:"size"`
 	// Time is in seconds since 1970.
 	Time int64 `json:"time"`
-	// Holders are the machines that are to take it; once it is closed, those that have.
+	// Holders are the machines that are to take the snapshot. Once Closed is set, they are those that took it.
 	Holders []string `json:"holders"`
 	// Closed says that the quiesce has ended.
 	Closed bool `json:"closed"`
@@ -91,17 +92,17 @@ const (
 
 // Part is the snapshot of one copy.
 type Part struct {
-	// ID is that of its attempt.
+	// ID is the ID of the attempt that took this part.
 	ID    string    `json:"id"`
 	State PartState `json:"state"`
-	// Node is the number of that copy in the volume.
+	// Node is the copy's node number in the volume, as dstctl shows it.
 	Node  string `json:"node"`
 	Error string `json:"error"`
 	// NoRoom says that the pool has refused the snapshot for lack of room.
 	NoRoom bool `json:"noRoom"`
 }
 
-// StateOn returns the state of the last attempt on a machine; empty if that has not begun it.
+// StateOn returns the state of the last attempt on a machine; empty if the machine has not begun that attempt.
 func (s *DstSnapshot) StateOn(machine string) PartState {
 	if part := s.Status.Parts[machine]; s.Status.Attempt != nil && part.ID == s.Status.Attempt.ID {
 		return part.State
@@ -119,7 +120,7 @@ func (s *DstSnapshot) LacksRoomOn(machine string) bool {
 	return s.StateOn(machine) == PartFailed && s.Status.Parts[machine].NoRoom
 }
 
-// IsReady returns true if the snapshot's point in time is fixed. That never changes again.
+// IsReady returns true if the snapshot's point in time is fixed. A ready snapshot is never taken again.
 func (s *DstSnapshot) IsReady() bool {
 	return s.MayBecomeReady() && !slices.ContainsFunc(s.holdersWithRoom(), func(m string) bool {
 		return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost

@@ -42,7 +42,7 @@ type DstVolumeList struct {
 	Items []DstVolume `json:"items"`
 }
 
-// VolumeSpec says what a volume is to be.
+// VolumeSpec is the desired state of a volume.
 type VolumeSpec struct {
 	Identity `json:",inline"`
 
@@ -50,7 +50,7 @@ type VolumeSpec struct {
 	Replicas []Replica `json:"replicas"`
 	// Source is the snapshot that a clone begins with.
 	Source *Source `json:"source,omitempty"`
-	// Recovered says that the object was made from the disks, which may have data.
+	// Recovered says that "dst-csi recover" made the object from the disks, which may have data.
 	Recovered bool `json:"recovered,omitempty"`
 	// Destroy erases all data. Only DeleteVolume sets it, or a creation that gives up.
 	Destroy bool `json:"destroy,omitempty"`
@@ -58,29 +58,29 @@ type VolumeSpec struct {
 
 // Identity is the part of a spec that each copy has in its tags.
 type Identity struct {
-	// Request is the name that CreateVolume was given: that of the PersistentVolume.
+	// Request is the name that CreateVolume was given, which is the name of the PersistentVolume.
 	Request string `json:"request"`
-	// UUID is that in the superblocks.
+	// UUID is the volume's UUID in the superblocks.
 	UUID string `json:"uuid"`
 	// Size is in bytes.
 	Size int64 `json:"size"`
-	// MaxSize is the size to which it can grow, in bytes.
+	// MaxSize is the size to which the volume can grow, in bytes.
 	MaxSize int64 `json:"maxSize"`
-	// BlockSize is that of its sectors, in bytes. A pool with larger sectors can't have a copy.
+	// BlockSize is the volume's sector size, in bytes. A pool with larger sectors can't have a copy.
 	BlockSize int64 `json:"blockSize,omitempty"`
-	// Copies is the number of copies. Two get a witness.
+	// Copies is the number of replicas with data. A volume with two copies also gets a witness.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3
 	Copies int `json:"copies"`
-	// Shared says that several machines may use it at once.
+	// Shared says that several machines may use the volume at once.
 	Shared bool `json:"shared,omitempty"`
 	// Pool is the name of the thin pools that may have its replicas; empty for any.
 	Pool string `json:"pool,omitempty"`
 	// ZoneKey is the label of a Node that names its zone.
 	ZoneKey string `json:"zoneKey,omitempty"`
-	// Claim is the one for which it was made.
+	// Claim is the PersistentVolumeClaim for which the volume was created.
 	Claim Claim `json:"claim,omitzero"`
-	// Time is when it was made, in seconds since 1970.
+	// Time is when the volume was created, in seconds since 1970.
 	Time int64 `json:"time"`
 }
 
@@ -96,7 +96,7 @@ type Claim struct {
 	Access string `json:"access,omitempty"`
 }
 
-// Phase says how far a replica is on its way out of a volume.
+// Phase says how far the removal of a replica has come.
 // +kubebuilder:validation:Enum=Leaving;Removed
 type Phase string
 
@@ -104,17 +104,18 @@ type Phase string
 const (
 	Wanted  Phase = ""
 	Leaving Phase = "Leaving" // another replica replaces it
-	Removed Phase = "Removed" // it is no member, and the others are in sync. Its agent erases it
+	Removed Phase = "Removed" // no longer a member, and the others are in sync. Its agent erases it
 )
 
 // Replica is a copy or a witness.
 type Replica struct {
 	Machine string `json:"machine"`
 	Witness bool   `json:"witness,omitempty"`
-	// Cloned says that it begins with the snapshot on that machine.
+	// Cloned says that the replica is created from the source snapshot on its machine.
 	Cloned bool `json:"cloned,omitempty"`
-	// Temporary says that the cloned replica only fills the other copies, because its pool has no room
-	// for the volume. It is never wanted, and no pod gets the volume while it is a member.
+	// Temporary says that this cloned replica is only the source from which the other copies are synced,
+	// because its pool has no room for the volume. Its phase is never Wanted, and no pod gets the volume
+	// while it is a member.
 	Temporary bool  `json:"temporary,omitempty"`
 	Phase     Phase `json:"phase,omitempty"`
 }
@@ -123,7 +124,7 @@ type Replica struct {
 type Source struct {
 	// Snapshot is the name of the DstSnapshot.
 	Snapshot string `json:"snapshot"`
-	// Copy is its name in the pools.
+	// Copy is the snapshot's name in the pools.
 	Copy string `json:"copy"`
 	// Numbers are the node numbers of the cloned replicas in the origin, such as "0,1".
 	Numbers string `json:"numbers"`
@@ -133,9 +134,9 @@ type Source struct {
 
 // VolumeStatus says what is known of a volume.
 type VolumeStatus struct {
-	// Report is the last one of a primary. The first one says that the volume exists.
+	// Report is the latest report from a primary's agent. The first report shows that the volume was created.
 	Report *Report `json:"report,omitempty"`
-	// Error is why the primary or the idle primary can't do its work.
+	// Error is why the primary's agent can't start the volume or change it.
 	Error string `json:"error,omitempty"`
 	// Formatted is set by an agent before the first use.
 	Formatted bool `json:"formatted,omitempty"`
@@ -143,13 +144,15 @@ type VolumeStatus struct {
 	Copies map[string]Copy `json:"copies,omitempty"`
 	// Users has an entry from each agent that stages the volume.
 	Users map[string]Use `json:"users,omitempty"`
-	// Fenced has the token of each machine that has lost the volume, from the agent that knows.
+	// Fenced has the Use.Token of each machine that has lost the volume. The agent that fenced the
+	// machine writes it, or the machine's own agent.
 	Fenced map[string]string `json:"fenced,omitempty"`
-	// Suspect is set by the controller while the agents are to fence the user.
+	// Suspect is set by the controller while the agents are to fence the machine that uses the volume.
 	Suspect bool `json:"suspect,omitempty"`
-	// IdlePrimary is the machine that the controller has chosen to run an unused volume.
+	// IdlePrimary is the machine that the controller has chosen to run the volume while no pod uses it,
+	// for example for a resync or a snapshot.
 	IdlePrimary string `json:"idlePrimary,omitempty"`
-	// Upgrade is set by the controller while the volume is to get the newest format of this release.
+	// Upgrade names a release. The controller sets it while the volume is to get that release's newest format.
 	Upgrade string `json:"upgrade,omitempty"`
 	// Shown is the controller's summary for people.
 	Shown Shown `json:"shown,omitzero"`
@@ -157,23 +160,23 @@ type VolumeStatus struct {
 
 // Copy is the logical volume of a replica.
 type Copy struct {
-	// Address is that of its export; empty until it has had one.
+	// Address is the address of the copy's export; empty until the copy was first exported.
 	Address string `json:"address"`
-	// Size is that of the largest volume that it can hold, in bytes.
+	// Size is the largest volume size that the copy can hold, in bytes.
 	Size int64 `json:"size"`
-	// Gone says that it was erased, as the spec asks.
+	// Gone says that the copy was erased, as the spec asks.
 	Gone bool `json:"gone"`
-	// Error is why it is not as the spec asks.
+	// Error is why the copy does not match the spec.
 	Error string `json:"error"`
 }
 
-// Use is one stage of a volume on a machine.
+// Use is the state of a volume on one machine, from NodeStageVolume to NodeUnstageVolume.
 type Use struct {
-	// Token is random, and new for each stage.
+	// Token is random, and new each time the volume is staged.
 	Token string `json:"token"`
 	// Running says that the machine has got the volume. Otherwise it still waits for it.
 	Running bool `json:"running"`
-	// Stalled says that it has had no quorum for a minute.
+	// Stalled says that the volume has had no quorum on this machine for a minute.
 	Stalled bool `json:"stalled"`
 }
 
@@ -184,18 +187,19 @@ type Report struct {
 	Stopped bool `json:"stopped"`
 	// Format is the oldest release that can run the volume, such as "1.0".
 	Format string `json:"format"`
-	// NewestFor is the primary's release, such as "1.2", if that knows no newer format.
+	// NewestFor is the primary's release, such as "1.2", if that release has no newer format for the volume.
 	NewestFor string `json:"newestFor,omitempty"`
-	// Generation is that of the record. It orders the reports of different primaries.
+	// Generation is the generation of the volume's membership record. It orders the reports of different
+	// primaries.
 	Generation int64 `json:"generation"`
 	// Size is in bytes.
 	Size int64 `json:"size"`
 	// Health is healthy, degraded or down.
 	Health string `json:"health"`
-	// Problem is the first one, without its advice.
+	// Problem is the first sentence of the first problem that dstctl reports.
 	Problem string   `json:"problem"`
 	Members []Member `json:"members"`
-	// Busy says that it moves data, or scrubs.
+	// Busy says that the volume moves data, or scrubs.
 	Busy bool `json:"busy"`
 	// Scrubbed is when the last scrub has ended, in seconds since 1970; or 0.
 	Scrubbed int64 `json:"scrubbed"`
@@ -203,7 +207,7 @@ type Report struct {
 
 // Member is a node that the superblocks name.
 type Member struct {
-	// Machine is empty if no agent has reported its address.
+	// Machine is empty if no agent has reported the member's address.
 	Machine string `json:"machine"`
 	Witness bool   `json:"witness"`
 	// State is as in "dstctl node show".
@@ -254,7 +258,7 @@ func (i *Identity) Count(witness bool) int {
 	return i.Copies
 }
 
-// Member returns the member on a machine as of this report, which may be nil; or nil.
+// Member returns the member on a machine, or nil. The report may be nil.
 func (r *Report) Member(machine string) *Member {
 	for i := 0; r != nil && i < len(r.Members); i++ {
 		if r.Members[i].Machine == machine {
@@ -305,7 +309,7 @@ func (v *DstVolume) IsFenced(machine string) bool {
 	return use.Running && v.Status.Fenced[machine] == use.Token
 }
 
-// Users returns the machines that have the volume or wait for it, in order.
+// Users returns the machines that have the volume or wait for it, sorted by name. It omits fenced machines.
 func (v *DstVolume) Users() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Status.Users)), v.IsFenced)
 }
@@ -331,7 +335,7 @@ func MinorRelease(release string) string {
 
 var figures = regexp.MustCompile(`\b[0-9][0-9.:]*( ?(s|min|h|d|days?|%|[KMGT]i?B?)\b)?`)
 
-// SameProblem returns true if two texts differ only in their figures, such as an age.
+// SameProblem returns true if two texts differ only in their numbers, such as an age.
 func SameProblem(x, y string) bool {
 	return figures.ReplaceAllString(x, "") == figures.ReplaceAllString(y, "")
 }

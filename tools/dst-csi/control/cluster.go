@@ -11,9 +11,9 @@ import (
 	"dst.internal/csi/api"
 )
 
-// The rules of the controller are functions of a cluster. They do no I/O.
+// The controller's decisions are methods of cluster. They do no I/O, so unit tests can run them.
 
-// machine is what the controller knows of one.
+// machine is what the controller knows about a machine.
 type machine struct {
 	api.MachineStatus
 	name       string
@@ -46,7 +46,7 @@ type cluster struct {
 	downtimes map[string]downtimes // by volume. Only heal changes them
 }
 
-// machine never returns nil.
+// machine never returns nil: an unknown machine counts as deleted and away.
 func (c *cluster) machine(name string) *machine {
 	if m := c.machines[name]; m != nil {
 		return m
@@ -64,7 +64,8 @@ func (c *cluster) volume(name string) *api.DstVolume {
 	return nil
 }
 
-// footprint returns at least the bytes that a replica takes from its pool. The pool has the last word.
+// footprint returns an upper estimate of the bytes that a replica takes from its pool. The pool checks
+// the exact size when it creates the replica.
 func footprint(size int64, witness bool) int64 {
 	metadata := 72<<20 + size/512
 	if witness {
@@ -73,7 +74,7 @@ func footprint(size int64, witness bool) int64 {
 	return size + metadata
 }
 
-// room returns what each machine can still promise, beside the replicas that it has yet to make.
+// room returns each machine's free bytes, less what its replicas still need to be created or enlarged.
 func (c *cluster) room() map[string]int64 {
 	room := map[string]int64{}
 	for name, m := range c.machines {
@@ -93,7 +94,7 @@ func (c *cluster) room() map[string]int64 {
 	return room
 }
 
-// hosts returns the machines that take new replicas in a pool, or in any. They are in order.
+// hosts returns the machines that accept new replicas, sorted by name. An empty pool name matches all pools.
 func (c *cluster) hosts(pool string) (hosts []*machine) {
 	for _, name := range slices.Sorted(maps.Keys(c.machines)) {
 		m := c.machines[name]
@@ -111,8 +112,8 @@ func boolToInt(worse bool) int {
 	return 0
 }
 
-// chooseMachine returns the best machine for one more replica of a volume, or "". The machine of its pod goes
-// first, if there is one. Then come new zones, and then the emptiest pools.
+// chooseMachine returns the best machine for one more replica of a volume, or "". It prefers the pod's machine,
+// then the zone with the fewest replicas, then machines that are not cordoned, then the emptiest pool.
 func (c *cluster) chooseMachine(spec *api.VolumeSpec, witness bool, preferred string, allowed func(string) bool) string {
 	room, zones, used := c.room(), map[string]int{}, map[string]bool{}
 	for _, replica := range spec.Replicas {
@@ -142,8 +143,8 @@ func countWanted(replicas []api.Replica, witness bool) (n int) {
 	return n
 }
 
-// leastCopies returns the number of copies with which a new volume may begin. It lacks a third copy only
-// if the cluster lacks a third machine. It needs no witness.
+// leastCopies returns the number of copies with which a new volume may begin. The volume may begin
+// without its witness, but without its third copy only if no third machine accepts replicas.
 func (c *cluster) leastCopies(class *api.Identity) int {
 	return min(class.Copies, max(2, len(c.hosts(class.Pool))))
 }

@@ -39,25 +39,26 @@ import (
 type Config struct {
 	Namespace    string        // of the Leases and the guards
 	Socket       string        // for CSI
-	RebuildAfter time.Duration // for so long, a replica may not work before it is replaced
-	Deployment   string        // its own, which owns the guards and has their image; empty for no guards
+	RebuildAfter time.Duration // a replica that has not worked for this long is replaced
+	Deployment   string        // the controller's own. It owns the guard pods and has their image; empty for no guards
 	Format       string        // the release whose newest format all volumes get, such as "1.0"
 	Secret       string        // gets a generated key; empty if a person provides the key
 }
 
-// Controller is one instance. All serve CSI and watch the Leases; only the leader acts.
+// Controller is one instance of the controller. All instances serve CSI and watch the Leases; only the
+// leader runs the background jobs.
 type Controller struct {
 	Config
 	client   client.Client // reads from a cache
 	fresh    client.Reader // reads from the API server
 	events   record.EventRecorder
 	liveness liveness
-	placing  sync.Mutex // so that two volumes do not get the same room
+	placing  sync.Mutex // held while space is allocated, so that two volumes do not get the same space
 	leading  sync.Mutex // so that the jobs of one term end before those of the next begin
 	pods     podTimers
-	// These belong to reconcileObjects.
+	// Only reconcileObjects uses these fields.
 	downtimes map[string]downtimes
-	problems  map[string]string // by machine: that of its last Event
+	problems  map[string]string // by machine: the problem at the last check, so that each makes one Event
 }
 
 const (
@@ -84,22 +85,23 @@ func Add(mgr manager.Manager, config Config) error {
 		mgr.AddMetricsServerExtraHandler("/metrics/dst", c))
 }
 
-// runElections runs the leader's jobs whenever this instance is the leader. A manager's own election would
-// end the process in each pause of the API server.
+// runElections runs the leader's jobs whenever this instance is the leader. The leader election of
+// controller-runtime is not used, because it ends the process whenever the API server pauses.
 func (c *Controller) runElections(ctx context.Context, clients kubernetes.Interface) error {
 	host, _ := os.Hostname()
 	lock := &resourcelock.LeaseLock{LeaseMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: leaderLease},
 		Client: clients.CoordinationV1(), LockConfig: resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())}}
 	for ctx.Err() == nil {
 		leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ReleaseOnCancel: true,
-			// The leader may die with the machine of a pod, so this time adds to that of a failover.
+			// The leader may die with the machine of a pod, so LeaseDuration adds to the time of a failover.
 			LeaseDuration: 6 * time.Second, RenewDeadline: 5 * time.Second, RetryPeriod: time.Second / 2,
 			Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: c.runLeaderJobs, OnStoppedLeading: func() {}}})
 	}
 	return nil
 }
 
-// runLeaderJobs runs the leader's jobs until ctx ends. A slow call to the API server in one must not delay a fence.
+// runLeaderJobs runs the leader's jobs until ctx ends. Each job has its own goroutine, so that a slow
+// call to the API server in one job does not delay fencing.
 func (c *Controller) runLeaderJobs(ctx context.Context) {
 	c.leading.Lock()
 	defer c.leading.Unlock()
@@ -205,7 +207,7 @@ func (c *Controller) assignRoles(ctx context.Context, state *cluster) (err error
 		if format := state.upgradeTarget(v, c.Format); format != v.Status.Upgrade {
 			patch["upgrade"] = format
 		}
-		// A machine that returns says again that it is a user.
+		// Drop users that are away. If such a machine returns, its agent adds the entry again.
 		users := api.Fields{}
 		for name, use := range v.Status.Users {
 			if m := state.machine(name); m.isAway() && (!use.Running || (m.deleted && (v.Spec.Shared || v.IsFenced(name)))) {
@@ -238,7 +240,8 @@ func (c *Controller) reconcileObjects(ctx context.Context, state *cluster) (err 
 	return err
 }
 
-// agentTime is for how long an agent may be silent before pods keep away. A restart takes less.
+// agentTime is for how long an agent may be silent before its Node loses the label AgentKey, which keeps
+// new pods with volumes away. A restart of the agent takes less.
 const agentTime = 30 * time.Second
 
 // reconcileMachine shows on a Node whether its agent runs, and what is wrong with its pool.
@@ -270,7 +273,7 @@ func (c *Controller) reconcileMachine(ctx context.Context, m *machine) error {
 	return c.client.Patch(ctx, node, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata": {"labels": {%q: %s}}}`, api.AgentKey, label)))
 }
 
-// remove deletes an object, unless another one has its name by now.
+// remove deletes an object, but not a newer object with the same name.
 func (c *Controller) remove(ctx context.Context, object client.Object) error {
 	uid := object.GetUID()
 	return client.IgnoreNotFound(c.client.Delete(ctx, object, client.Preconditions{UID: &uid}))
@@ -282,7 +285,7 @@ func (c *Controller) reconcileVolume(ctx context.Context, state *cluster, v *api
 	}) {
 		return c.remove(ctx, v)
 	}
-	// A machine may get a replica again. What it has said of the last one must not count then.
+	// Drop the status of removed replicas. It must not be taken for that of a later replica on the same machine.
 	for name := range v.Status.Copies {
 		if v.ReplicaOn(name) == nil {
 			return api.PatchStatusOnce(ctx, c.client, v, api.Fields{"copies": api.Fields{name: nil}})

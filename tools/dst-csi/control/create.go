@@ -22,12 +22,13 @@ import (
 )
 
 const (
-	// requestKey is a label of a DstVolume. A creation that gives up leaves its object for the
-	// machines that are away. So the next one for the same request needs another name.
+	// requestKey is a label of a DstVolume, with a hash of the request's name. After a failed creation,
+	// the object stays until the machines that are away have erased their copies. The next try for the
+	// same request then needs another object name, so requests are looked up by this label.
 	requestKey   = api.Group + "/request"
-	creationTime = 3 * time.Minute // then a creation with an error gives up
-	queueTime    = time.Hour       // and then any. The pools may have many claims to serve
-	fsBlockSize  = 4096            // so a copy fits on any disk
+	creationTime = 3 * time.Minute // a creation that reports an error is given up after this time
+	queueTime    = time.Hour       // any creation is given up after this time. The pools may have a long queue
+	fsBlockSize  = 4096            // for file systems, so that a copy fits on a disk with any sector size
 	defaultSize  = 1 << 30
 	leastMaxSize = 4 << 40
 )
@@ -152,7 +153,7 @@ func (s *server) findOrPlace(ctx context.Context, r *csi.CreateVolumeRequest, sp
 	return v, s.awaitCache(ctx, v)
 }
 
-// sourceOf returns the snapshot that a volume begins with, or nil. A clone of a volume takes its own.
+// sourceOf returns the snapshot that a volume begins with, or nil. To clone a volume, it takes a new snapshot.
 func (s *server) sourceOf(ctx context.Context, r *csi.CreateVolumeRequest, hash string) (*api.DstSnapshot, error) {
 	source := r.GetVolumeContentSource()
 	if source == nil {
@@ -211,7 +212,8 @@ func (c *cluster) completeSpec(spec *api.VolumeSpec, r *csi.CreateVolumeRequest,
 	return nil
 }
 
-// blockSize returns that of a new volume. Raw block gets the smallest, because guests may expect 512.
+// blockSize returns the sector size of a new volume. Raw block gets the smallest that its pools allow,
+// because virtual machines may expect 512.
 func (c *cluster) blockSize(spec *api.VolumeSpec) int64 {
 	size := int64(512)
 	if spec.Claim.FSType != "" {
@@ -238,8 +240,8 @@ func (c *cluster) checkClass(class *api.Identity) error {
 	return nil
 }
 
-// placeCloned puts copies where the snapshot is. One is enough: the others are filled from it. If none
-// of those pools has room, one of them gets a temporary copy.
+// placeCloned places copies on the machines that have the snapshot. One is enough: the other copies are
+// synced from it. If none of those pools has room, one of them gets a temporary copy.
 func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, preferred string) error {
 	if spec.MaxSize, spec.BlockSize = source.Spec.MaxSize, source.Spec.BlockSize; spec.Size > spec.MaxSize {
 		return status.Errorf(codes.OutOfRange, "a clone of this snapshot can't be larger than %s", quantity(spec.MaxSize))
@@ -273,11 +275,11 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 	return nil
 }
 
-// whyStuck returns why the creation of a volume can't end with these replicas, or "".
+// whyStuck returns why the creation of a volume can't finish with its current replicas, or "".
 func (s *server) whyStuck(ctx context.Context, v *api.DstVolume) string {
 	maxSilence := 4 * lateTime
 	if v.Created() {
-		maxSilence = s.RebuildAfter // hours of copying may be done
+		maxSilence = s.RebuildAfter // giving up could waste hours of copying
 	}
 	for _, replica := range v.Spec.Replicas {
 		switch m, text := s.machine(ctx, replica.Machine), v.Status.Copies[replica.Machine].Error; {
@@ -296,12 +298,14 @@ func (s *server) whyStuck(ctx context.Context, v *api.DstVolume) string {
 	return ""
 }
 
-// checkCreated returns nil if a volume can be used. It gives up one that no pod can have had, and is stuck.
+// checkCreated returns nil if a volume can be used. If the creation is stuck and no pod can have used
+// the volume, checkCreated destroys the volume, so that the next call places it again.
 func (s *server) checkCreated(ctx context.Context, v *api.DstVolume) error {
 	if v.Spec.Destroy {
 		return status.Errorf(codes.NotFound, "volume %s is being deleted", v.Name)
 	}
-	// A clone gets its other replicas afterwards. Its second copy must be a member, but need not be in sync.
+	// A clone gets its other replicas after its creation. Its second copy must be a member, but need not
+	// be in sync.
 	if r := v.Status.Report; r != nil && !needsSnapshot(v) && r.Copies() >= min(v.Spec.Copies, 2) {
 		if r.Size < v.Spec.Size {
 			return retryLater("volume %s gets its size. %s", v.Name, v.Status.Shown.Problem)
@@ -312,7 +316,7 @@ func (s *server) checkCreated(ctx context.Context, v *api.DstVolume) error {
 	if why == "" || v.Spec.Recovered || v.Status.Formatted {
 		return retryLater("the agents make volume %s. %s", v.Name, v.Status.Shown.Problem)
 	}
-	// This fails if the volume was reported meanwhile.
+	// The update fails with a conflict if an agent has reported the volume meanwhile.
 	v.Spec.Destroy = true
 	if err := s.client.Update(ctx, v); err != nil {
 		return retryLater("volume %s has changed: %v", v.Name, err)

@@ -20,8 +20,9 @@ import (
 	"dst.internal/csi/api"
 )
 
-// Each machine with a pool has a guard: an idle pod with a disruption budget. The budget holds until
-// the machine is cordoned, and no volume needs it. So two drains at once can't both pass.
+// Each machine with a pool has a guard: an idle pod with a PodDisruptionBudget. The budget forbids the
+// eviction until the machine is cordoned and no volume needs the machine. So two concurrent drains can't
+// take a volume's quorum.
 
 // NeededBy is the annotation of a budget that names the claims for which a drain waits.
 const NeededBy = api.Group + "/needed-by"
@@ -30,11 +31,11 @@ const NeededBy = api.Group + "/needed-by"
 const (
 	guarded  = iota
 	released // its budget allows the eviction
-	evicted  // its guard is gone, so nothing can hold the machine any more
+	evicted  // its guard pod is gone, so nothing can block the drain any more
 )
 
-// planDrains returns the claims for which each cordoned machine must stay. One with an empty entry
-// may go. The drains that have come furthest go first.
+// planDrains returns the claims that need each cordoned machine. A machine with an empty entry may be
+// drained. The drains that have come furthest have priority.
 func (c *cluster) planDrains(progress map[string]int) map[string][]string {
 	needed, absent := map[string][]string{}, map[string]bool{}
 	names := slices.Sorted(maps.Keys(c.machines))
@@ -72,7 +73,7 @@ func (c *Controller) guardDrains(ctx context.Context, state *cluster) (err error
 		}
 	}
 	needed := state.planDrains(progress)
-	// Budgets close before others open.
+	// First update the budgets that forbid an eviction, and only then those that allow one.
 	for _, closes := range []bool{true, false} {
 		for name, m := range state.machines {
 			if _, known := progress[name]; m.deleted || (m.Address == "" && !known) || closes != (!m.cordoned || len(needed[name]) > 0) {
@@ -86,7 +87,7 @@ func (c *Controller) guardDrains(ctx context.Context, state *cluster) (err error
 	return err
 }
 
-// guard brings the budget and the pod of a machine to what the plan says.
+// guard creates or updates the budget and the guard pod of a machine. claims are those that need the machine.
 func (c *Controller) guard(ctx context.Context, m *machine, claims []string) error {
 	key := client.ObjectKey{Namespace: c.Namespace, Name: "guard-" + m.name}
 	least := intstr.FromInt(boolToInt(!m.cordoned || len(claims) > 0))
@@ -100,7 +101,7 @@ func (c *Controller) guard(ctx context.Context, m *machine, claims []string) err
 	case budget.UID == "" || (pod.UID == "" && least.IntValue() > 0 && !m.cordoned):
 		return c.makeGuard(ctx, key, m.name)
 	case pod.Status.Phase == core.PodFailed || pod.Status.Phase == core.PodSucceeded:
-		return c.remove(ctx, pod) // a budget does not hold for it
+		return c.remove(ctx, pod) // a budget does not protect a pod that has ended
 	case *budget.Spec.MinAvailable == least && budget.Annotations[NeededBy] == text:
 		return nil
 	}
@@ -122,7 +123,8 @@ func (c *Controller) makeGuard(ctx context.Context, key client.ObjectKey, machin
 	if err := c.fresh.Get(ctx, client.ObjectKey{Namespace: c.Namespace, Name: c.Deployment}, owner); err != nil {
 		return err
 	}
-	// The guards go with the driver. And a drain evicts only pods that have a controller.
+	// The Deployment owns the guards, so that they are deleted with the driver, and because a drain
+	// evicts only pods that have a controller.
 	labels, template := map[string]string{api.MachineKey: api.MachineLabel(machine)}, owner.Spec.Template.Spec
 	meta := metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, Labels: labels, OwnerReferences: []metav1.OwnerReference{
 		{APIVersion: "apps/v1", Kind: "Deployment", Name: owner.Name, UID: owner.UID, Controller: new(true)}}}

@@ -16,8 +16,8 @@ import (
 
 const rebuildsPerMachine = 2
 
-// downtimes says for how long the replicas of a volume have not worked since they were last in sync. A
-// resync stops the count but does not reset it, because a bad disk may begin one again and again.
+// downtimes says for how long the replicas of a volume have not worked since they were last in sync. A resync
+// stops the count but does not reset it, because a bad disk may start and fail a resync again and again.
 type downtimes struct {
 	countedAt time.Time
 	of        map[string]time.Duration // by machine
@@ -29,7 +29,7 @@ func (c *cluster) isFaulty(v *api.DstVolume, name string) bool {
 	if c.mayBeDown(v, name) || (!m.mayBeAway() && c.mayHaveFailed(v, name)) {
 		return true
 	}
-	// A new replica may have to wait until another one has its data.
+	// A new replica is not faulty while it waits for the primary to finish moving data.
 	return !r.Member(name).Works() && !(r.Member(name) == nil && r.Busy)
 }
 
@@ -41,8 +41,8 @@ func (c *cluster) canChange(v *api.DstVolume) bool {
 	return !c.isSuspect(v) && staysAvailable(v, func(name string) bool { return c.mayHaveFailed(v, name) })
 }
 
-// countDowntimes adds the time since its last call. An outage of the whole volume, or of many machines,
-// counts for no replica.
+// countDowntimes adds the time since its last call to each faulty replica. It adds nothing during an
+// outage of the whole volume, or of many machines.
 func (c *cluster) countDowntimes(v *api.DstVolume) {
 	if c.downtimes == nil {
 		c.downtimes = map[string]downtimes{}
@@ -62,7 +62,8 @@ func (c *cluster) countDowntimes(v *api.DstVolume) {
 	c.downtimes[v.Name] = downtimes{c.now, d.of}
 }
 
-// mayRebuild returns false while so many machines are away that the cause is likely a common one.
+// mayRebuild returns false while more than a third of the storage machines are away. They likely have a
+// common fault, such as a network outage.
 func (c *cluster) mayRebuild() bool {
 	all, away := 0, 0
 	for _, m := range c.machines {
@@ -74,7 +75,7 @@ func (c *cluster) mayRebuild() bool {
 	return 3*away <= all
 }
 
-// countRebuilds returns the number of copies that a machine is being given.
+// countRebuilds returns the number of copies that are being rebuilt on a machine.
 func (c *cluster) countRebuilds(machine string) (n int) {
 	for i := range c.volumes {
 		v := &c.volumes[i]
@@ -100,7 +101,7 @@ func (c *cluster) whyReplace(v *api.DstVolume, replica api.Replica, rebuildAfter
 	return "has a replica that does not work"
 }
 
-// heal takes one step of a change of the replicas, in the spec of v. It returns what it has done, or "".
+// heal makes at most one change to v.Spec.Replicas. It returns the text of an Event for that change, or "".
 func (c *cluster) heal(v *api.DstVolume, rebuildAfter time.Duration) string {
 	if v.Status.Report == nil || v.Spec.Destroy {
 		return ""
@@ -121,7 +122,7 @@ func (c *cluster) heal(v *api.DstVolume, rebuildAfter time.Duration) string {
 			}
 		}
 	}
-	// After "recover", the agent of a missing replica may only be late.
+	// After "dst-csi recover", a replica may be missing only because its agent has not reported yet.
 	if v.Spec.Recovered && c.now.Sub(v.CreationTimestamp.Time) <= rebuildAfter {
 		return ""
 	}
@@ -135,13 +136,15 @@ func (c *cluster) heal(v *api.DstVolume, rebuildAfter time.Duration) string {
 	return ""
 }
 
-// canEraseOldReplicas returns true if a volume needs no former member: it has two copies or all, and each replica works.
+// canEraseOldReplicas returns true if a volume no longer needs the data of its former members: each wanted replica
+// is in sync and works, and at least two are copies (one, if the volume is to have only one).
 func (c *cluster) canEraseOldReplicas(v *api.DstVolume) bool {
 	return v.IsSettled(v.Status.Report) && countWanted(v.Spec.Replicas, false) >= min(v.Spec.Copies, 2) &&
 		!slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && c.isFaulty(v, replica.Machine) })
 }
 
-// advanceRemoval takes a replica that is no member one step out of the spec. It returns what it has done, or "".
+// advanceRemoval takes a replica that is not a member to its next phase: Leaving, Removed, and then out
+// of the spec. It returns the text of an Event, or "".
 func (c *cluster) advanceRemoval(v *api.DstVolume) string {
 	r := v.Status.Report
 	for i := range v.Spec.Replicas {
@@ -154,15 +157,15 @@ func (c *cluster) advanceRemoval(v *api.DstVolume) string {
 			replica.Phase = api.Removed
 			return fmt.Sprintf("the replica on %s is no longer needed", replica.Machine)
 		case replica.Phase == api.Wanted && r.Member(replica.Machine) == nil && v.IsComplete(r):
-			replica.Phase = api.Leaving // "recover" has found a copy that was replaced before
+			replica.Phase = api.Leaving // "dst-csi recover" has found a copy that was replaced before
 			return fmt.Sprintf("the replica on %s is no member", replica.Machine)
 		}
 	}
 	return ""
 }
 
-// reinstateReplica lets a machine that was given up, and has returned, take the place of the replica with index
-// lost. It returns what it has done, or "".
+// reinstateReplica is for a volume with no free machine. It lets a leaving replica whose machine has
+// returned take the place of the replica with index lost. It returns the text of an Event, or "".
 func (c *cluster) reinstateReplica(v *api.DstVolume, lost int) string {
 	for i := range v.Spec.Replicas {
 		replica := &v.Spec.Replicas[i]
@@ -174,7 +177,7 @@ func (c *cluster) reinstateReplica(v *api.DstVolume, lost int) string {
 			replica.Phase, v.Spec.Replicas[lost].Phase = api.Wanted, api.Leaving
 			return fmt.Sprintf("%s has returned, and keeps its replica", replica.Machine)
 		}
-		// It is no member any more. Once it is erased, its machine can get a new one.
+		// The old replica is no longer a member. Once it is erased, its machine can get a new replica.
 		if staysAvailable(v, func(m string) bool { return c.mayHaveFailed(v, m) }) {
 			replica.Phase = api.Removed
 			return fmt.Sprintf("%s has returned, and makes room for a new replica", replica.Machine)

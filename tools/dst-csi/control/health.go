@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// restartTime is for how long a silent agent may only be restarting.
+	// restartTime is for how long a silent agent is assumed to be restarting.
 	restartTime = time.Minute
-	// restarting begins the problem of a volume meanwhile.
+	// restarting is the prefix of a volume's problem during restartTime. Such a problem makes no Event.
 	restarting = "waiting for the agent of "
 )
 
@@ -25,7 +25,7 @@ func needsWarning(s api.Shown) bool {
 	return s.Problem != "" && !strings.HasPrefix(s.Problem, restarting)
 }
 
-// silenceText names the machines from which nothing is known about a volume.
+// silenceText returns the problem text for machines of a volume whose agents are silent.
 func (c *cluster) silenceText(v *api.DstVolume, names []string) string {
 	r := v.Status.Report
 	if r.Health == "healthy" && !slices.ContainsFunc(names, func(name string) bool {
@@ -37,7 +37,8 @@ func (c *cluster) silenceText(v *api.DstVolume, names []string) string {
 	return "no word from " + strings.Join(names, ", ")
 }
 
-// knownProblems returns what the agents know to be wrong with a volume, and the members that it can't count on.
+// knownProblems returns the problems of a volume that the agents report, and the machines that are
+// silent or have no working pool.
 func (c *cluster) knownProblems(v *api.DstVolume) (texts, absent []string) {
 	var silent []string
 	for _, replica := range v.Spec.Replicas {
@@ -64,7 +65,7 @@ func (c *cluster) knownProblems(v *api.DstVolume) (texts, absent []string) {
 	return texts, append(absent, silent...)
 }
 
-// missingReplicaText says which replica of its class a volume has no machine for; empty if none.
+// missingReplicaText returns the problem text for a volume with fewer replicas than its class asks for, or "".
 func missingReplicaText(spec *api.VolumeSpec) string {
 	switch {
 	case countWanted(spec.Replicas, false) < spec.Count(false):
@@ -75,7 +76,8 @@ func missingReplicaText(spec *api.VolumeSpec) string {
 	return ""
 }
 
-// assessHealth returns the health of a volume, and its problems. A report may be older than an outage.
+// assessHealth returns the health of a volume, and its problems. The last report may be older than an
+// outage, so the state of the machines counts too.
 func (c *cluster) assessHealth(v *api.DstVolume) (health, problem string) {
 	r, missing := v.Status.Report, missingReplicaText(&v.Spec)
 	texts, absent := c.knownProblems(v)

@@ -15,8 +15,8 @@ import (
 
 const keyPeriod = 10 * time.Second
 
-// provideKey keeps a key in the entry "default" of the Secret, so that the chart need not render a
-// random one. It follows the entry "key", because a later "helm upgrade" may omit that.
+// provideKey keeps a key in the entry "default" of the Secret, so that the chart need not render a random key. If
+// the entry "key" exists, provideKey copies it to "default", because a later "helm upgrade" may omit "key".
 func (c *Controller) provideKey(ctx context.Context) error {
 	if c.Secret == "" {
 		return nil

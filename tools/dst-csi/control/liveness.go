@@ -9,28 +9,29 @@ import (
 )
 
 const (
-	// lateTime is two renewals of a Lease. It only starts the attempts to fence: the kernel decides.
+	// lateTime is the silence after which a machine counts as away: two renewals of its Lease. The
+	// agents then only try to fence the machine. The kernel module decides whether they succeed.
 	lateTime = 4 * time.Second
-	// heardTime is how long a renewal shows that the network works.
+	// heardTime is for how long after a renewal an agent counts as heard.
 	heardTime = 3 * time.Second
 )
 
 // liveness measures for how long each agent has not renewed its Lease. It compares no clocks of
-// different machines. And it counts only time in which most other agents were heard, so that an
-// outage of the network or of the API server makes no machine late.
+// different machines. It counts only time in which at least half of the other agents were heard, so that
+// no machine counts as away because of an outage of the network or of the API server.
 type liveness struct {
 	mu       sync.Mutex
 	last     time.Time
-	leader   leaseState    // of the controllers' own Lease
-	watched  time.Duration // in which any Lease has changed
+	leader   leaseState    // the Lease of the controllers' leader election
+	watched  time.Duration // total time in which at least one Lease was being renewed
 	machines map[string]*leaseState
 }
 
 type leaseState struct {
-	renewal time.Time     // as its Lease says
-	heard   time.Time     // when that has changed
-	silence time.Duration // that counts
-	age     time.Duration // since then, whether the other agents were heard or not
+	renewal time.Time     // the Lease's renewTime, by the clock of its holder
+	heard   time.Time     // when this controller saw renewal change
+	silence time.Duration // time without a renewal, while enough other agents were heard
+	age     time.Duration // time without a renewal, while the API server worked
 }
 
 // observe takes the time of renewal of each machine's Lease; zero if it has none. Call it
@@ -38,7 +39,7 @@ type leaseState struct {
 func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// A controller that was not running has heard nothing.
+	// Limit the step: time in which this controller did not run is no machine's silence.
 	passed := min(now.Sub(l.last), time.Second)
 	l.last = now
 	if l.machines == nil {
@@ -97,8 +98,8 @@ func (l *liveness) hasWatchedEnough() bool {
 	return l.watched > 2*lateTime
 }
 
-// hasStaleLease returns true if a Lease is old, also in an outage of most machines. That is no reason to act against its
-// machine. But nothing may be called healthy that depends on it.
+// hasStaleLease returns true if a machine's Lease is old, even during an outage of most machines. A stale Lease is
+// no reason to fence or rebuild. It only keeps the machine's volumes from being shown as healthy.
 func (l *liveness) hasStaleLease(machine string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

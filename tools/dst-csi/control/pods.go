@@ -17,18 +17,18 @@ import (
 	"dst.internal/csi/api"
 )
 
-// Kubernetes waits minutes before it replaces the pods of a lost machine, and for ever with a
-// StatefulSet. Once the kernel has fenced their volumes, that is safe at once.
+// Kubernetes waits minutes before it replaces the pods of a lost machine, and for ever with a StatefulSet. Once
+// DST has fenced the volumes of those pods, the controller can safely delete them at once.
 
 const (
-	podPeriod = 10 * time.Second // between two looks at the same fenced machine
-	taintTime = time.Minute      // after its last fenced volume has ended; its links may still be bad
+	podPeriod = 10 * time.Second // between two checks of the same fenced machine
+	taintTime = time.Minute      // the taint outlasts the last fenced volume, because the links may still be bad
 )
 
 // podTimers belongs to replacePods.
 type podTimers struct {
-	fenced    map[string]string    // by machine: its fenced volumes at the last look
-	checkedAt map[string]time.Time // by machine: the time of that look
+	fenced    map[string]string    // by machine: its fenced volumes at the last check
+	checkedAt map[string]time.Time // by machine: the time of that check
 }
 
 func (c *Controller) replacePods(ctx context.Context, state *cluster) (err error) {
@@ -79,7 +79,7 @@ func (c *Controller) setTaint(ctx context.Context, cached *core.Node, on bool) e
 
 // deleteFencedPods deletes the pods of a machine whose volumes are fenced.
 func (c *Controller) deleteFencedPods(ctx context.Context, state *cluster, node *core.Node) (err error) {
-	// Kubernetes still calls the machine Ready, and could put the new pod there.
+	// Taint first: Kubernetes still calls the machine Ready, and could put the new pod there.
 	if err := c.setTaint(ctx, node, true); err != nil {
 		return err
 	}
@@ -119,7 +119,8 @@ func (c *Controller) replacePod(ctx context.Context, state *cluster, pod *core.P
 		c.events.Eventf(pod, core.EventTypeWarning, "VolumeFenced", "the pod has lost the claim %s. Delete it", claimName(fenced[0]))
 		return nil
 	}
-	// Its mount is dead in any case. Without force, the pod stays until its kubelet has ended it.
+	// The pod's mount is dead, so the pod is deleted in any case. Without force, the pod stays until its
+	// kubelet has ended it.
 	options := []client.DeleteOption{client.Preconditions{UID: &pod.UID}}
 	if obstacle == "" {
 		options = append(options, client.GracePeriodSeconds(0))
@@ -141,8 +142,8 @@ func (c *Controller) replacePod(ctx context.Context, state *cluster, pod *core.P
 	return err
 }
 
-// volumeOf returns the DstVolume behind a volume of a pod, or nil. isDisk is true for all that a pod
-// on another machine could write to as well.
+// volumeOf returns the DstVolume behind a volume of a pod, or nil. isDisk is true for any kind of volume
+// that a pod on another machine could also write to.
 func (c *Controller) volumeOf(ctx context.Context, state *cluster, pod *core.Pod, source core.Volume) (v *api.DstVolume, isDisk bool, err error) {
 	key := client.ObjectKey{Namespace: pod.Namespace}
 	switch {

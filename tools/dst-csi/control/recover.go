@@ -20,9 +20,9 @@ import (
 	"dst.internal/csi/api"
 )
 
-// Recover makes the objects again for what the agents have found in their pools: DstVolumes,
-// DstSnapshots, PersistentVolumes, claims and their namespaces. It says on out what it does. It
-// changes no data, and can be repeated. c must not have a cache.
+// Recover recreates the objects for what the agents have found in their pools: DstVolumes, DstSnapshots,
+// PersistentVolumes, claims and their namespaces. It prints its progress to out. It changes no data, and
+// can be repeated. c must not have a cache.
 func Recover(ctx context.Context, c client.Client, out io.Writer) error {
 	var machines api.DstMachineList
 	if err := c.List(ctx, &machines); err != nil {
@@ -40,7 +40,8 @@ func Recover(ctx context.Context, c client.Client, out io.Writer) error {
 	if err := c.List(ctx, &volumes); err != nil {
 		return err
 	}
-	// Of two volumes that were made for one name, the older one was retained from a deleted claim.
+	// The newest volume goes first, and gets the claim. An older one for the same claim name was
+	// retained from a deleted claim.
 	slices.SortFunc(volumes.Items, func(x, y api.DstVolume) int { return cmp.Compare(y.Spec.Time, x.Spec.Time) })
 	for i := range volumes.Items {
 		if v := &volumes.Items[i]; v.Spec.Recovered && !v.Spec.Destroy {
@@ -120,7 +121,7 @@ func recoverClaim(ctx context.Context, c client.Client, v *api.DstVolume, out io
 		fmt.Fprintf(out, "%s: back as the PersistentVolume %s, without a claim. Another volume has its name\n", claimName(v), pv.Name)
 		return nil
 	}
-	// Its claim was back before, and a person has deleted it since.
+	// An earlier run has recovered this claim. Do not create it again: a person may have deleted it since.
 	if err != nil && c.Get(ctx, client.ObjectKeyFromObject(pv), pv) == nil && (pv.Spec.ClaimRef == nil || pv.Spec.ClaimRef.UID != "") {
 		return nil
 	}
@@ -133,7 +134,8 @@ func recoverClaim(ctx context.Context, c client.Client, v *api.DstVolume, out io
 	return err
 }
 
-// The disks do not say whether a deleted claim was to take its data along. So it does not.
+// objectsFor returns the PersistentVolume and the claim of a volume. The disks do not record the reclaim
+// policy, so it is Retain, which is the safe one.
 func objectsFor(v *api.DstVolume) (*core.PersistentVolume, *core.PersistentVolumeClaim) {
 	c, mode, access := v.Spec.Claim, core.PersistentVolumeFilesystem, core.ReadWriteOnce
 	if c.FSType == "" {
@@ -152,7 +154,7 @@ func objectsFor(v *api.DstVolume) (*core.PersistentVolume, *core.PersistentVolum
 			PersistentVolumeReclaimPolicy: core.PersistentVolumeReclaimRetain,
 			NodeAffinity: &core.VolumeNodeAffinity{Required: &core.NodeSelector{NodeSelectorTerms: []core.NodeSelectorTerm{{
 				MatchExpressions: []core.NodeSelectorRequirement{{Key: api.AgentKey, Operator: core.NodeSelectorOpIn, Values: []string{"true"}}}}}}},
-			// So no other claim can take it.
+			// ClaimRef keeps other claims from binding the volume.
 			ClaimRef: &core.ObjectReference{Namespace: cmp.Or(c.Namespace, "default"), Name: cmp.Or(c.Name, v.Name)},
 			PersistentVolumeSource: core.PersistentVolumeSource{
 				CSI: &core.CSIPersistentVolumeSource{Driver: api.Driver, VolumeHandle: v.Name, FSType: c.FSType}},

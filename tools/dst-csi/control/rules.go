@@ -8,16 +8,17 @@ import (
 	"dst.internal/csi/api"
 )
 
-const idlePrimarySeconds = 20 // for the turn of an idle primary that fails
+const idlePrimarySeconds = 20 // for how long each machine tries, while the volume has an error
 
-// isSuspect returns true if the agents are to fence the user of a volume. Nothing fences a shared one.
+// isSuspect returns true if the agents are to fence the user of a volume. A shared volume is never fenced.
 func (c *cluster) isSuspect(v *api.DstVolume) bool {
 	return !v.Spec.Shared && slices.ContainsFunc(v.Writers(), func(name string) bool {
 		return c.machine(name).isAway() || v.Status.Users[name].Stalled
 	})
 }
 
-// needsWork returns true if a volume must run for its upkeep, and that can get on.
+// needsWork returns true if a volume must run even without a pod: for its creation, a resync, a resize,
+// a scrub, an upgrade, a change of its members or a snapshot.
 func (c *cluster) needsWork(v *api.DstVolume) bool {
 	r := v.Status.Report
 	if r == nil || r.Busy || r.Size < v.Spec.Size || v.ScrubIsDue(r, c.now) || v.Status.Upgrade != "" {
@@ -53,15 +54,15 @@ func (c *cluster) idlePrimary(v *api.DstVolume) string {
 	if len(replicas) == 0 {
 		return ""
 	}
-	// The fault may be that of the idle primary's links. So all machines take turns.
+	// The error may be caused by the idle primary's own links, so all machines take turns.
 	if v.Status.Error != "" {
 		return replicas[int(c.now.Unix()/idlePrimarySeconds)%len(replicas)].Machine
 	}
 	return slices.MinFunc(replicas, func(x, y api.Replica) int { return score(x) - score(y) }).Machine
 }
 
-// upgradeTarget returns the release whose newest format a volume is to get now, or "". All machines must have
-// that release, because a pod may move to any of them. A later one might give the volume a later format.
+// upgradeTarget returns the release whose newest format a volume is to get now, or "". All machines must run
+// exactly that release: a pod may move to any of them, and a later release might give the volume a later format.
 func (c *cluster) upgradeTarget(v *api.DstVolume, release string) string {
 	r := v.Status.Report
 	if r == nil || r.Format == release || r.NewestFor == release || !v.IsSettled(r) {
@@ -87,8 +88,8 @@ func (c *cluster) hasCurrentReport(v *api.DstVolume) bool {
 	return r != nil && !r.Stopped && !c.machine(r.Primary).mayBeAway() && !v.IsFenced(r.Primary)
 }
 
-// mayBeDown returns true if nothing shows that the machine of a replica lives. If only its agent is down,
-// a primary still sees the replica work.
+// mayBeDown returns true if a machine is silent, and no running primary sees its replica work. If only
+// the agent is down, the primary still sees the replica work.
 func (c *cluster) mayBeDown(v *api.DstVolume, name string) bool {
 	return c.machine(name).mayBeAway() && !(c.hasCurrentReport(v) && v.Status.Report.Member(name).Works())
 }
@@ -97,7 +98,7 @@ func (c *cluster) mayBeDown(v *api.DstVolume, name string) bool {
 func staysAvailable(v *api.DstVolume, absent func(string) bool) bool {
 	votes, copies := 0, 0
 	for _, m := range v.Status.Report.Members {
-		// A replica that has just returned votes at once. But one whose disk has failed does not.
+		// A syncing replica has a vote, too. A replica whose disk has failed has none.
 		if m.Machine != "" && !absent(m.Machine) && m.Works() {
 			votes++
 			copies += boolToInt(!m.Witness && m.State == api.InSync)
@@ -106,7 +107,7 @@ func staysAvailable(v *api.DstVolume, absent func(string) bool) bool {
 	return copies > 0 && 2*votes > len(v.Status.Report.Members)
 }
 
-// claimsNeeding returns the claims that need a machine, if the released ones go away as well.
+// claimsNeeding returns the claims that need a machine, assuming that the released machines go away as well.
 func (c *cluster) claimsNeeding(name string, released map[string]bool) (claims []string) {
 	for i := range c.volumes {
 		v := &c.volumes[i]
@@ -114,7 +115,7 @@ func (c *cluster) claimsNeeding(name string, released map[string]bool) (claims [
 			continue
 		}
 		absent := func(m string) bool { return m == name || released[m] || c.mayHaveFailed(v, m) }
-		// A user without an agent goes on writing, and its report says nothing about that.
+		// A user whose agent is down goes on writing, so the last report may be out of date.
 		if r := v.Status.Report; r == nil || (r.Member(name) != nil && (c.isSuspect(v) || !staysAvailable(v, absent))) {
 			claims = append(claims, claimName(v))
 		}

@@ -25,8 +25,8 @@ import (
 	"dst.internal/csi/rpc"
 )
 
-// A call changes a spec, and waits a while for the agents. If they are not done by then, it ends
-// with ABORTED, and the sidecar repeats it. While a call waits, it reads only the cache.
+// A CSI call changes a spec, and waits a while for the agents. If the agents are not done by then, the
+// call ends with ABORTED, and the sidecar repeats it. While a call waits, it reads only the cache.
 
 const (
 	callTime   = 25 * time.Second
@@ -51,7 +51,7 @@ func retryLater(format string, args ...any) error {
 	return status.Errorf(codes.Aborted, format, args...)
 }
 
-// get reads an object from the API server. Its name may be any text.
+// get reads an object from the API server. An invalid name gives NOT_FOUND.
 func (s *server) get(ctx context.Context, name string, object client.Object) error {
 	if len(validation.IsDNS1123Subdomain(name)) == 0 {
 		if err := s.fresh.Get(ctx, client.ObjectKey{Name: name}, object); !apierrors.IsNotFound(err) {
@@ -88,11 +88,12 @@ func await[T any, P interface {
 // machine returns what the cache has of a machine.
 func (s *server) machine(ctx context.Context, name string) *machine {
 	var object api.DstMachine
-	_ = s.client.Get(ctx, client.ObjectKey{Name: name}, &object) // without one, it has no pool
+	_ = s.client.Get(ctx, client.ObjectKey{Name: name}, &object) // a machine without a DstMachine has no pool
 	return &machine{name: name, MachineStatus: object.Status, silence: s.liveness.silence(name)}
 }
 
-// canErase returns false if a deletion must not wait for a machine. The object stays for it.
+// canErase returns true if a machine can erase its copies now. A deletion does not wait for other
+// machines: the object stays until they have erased their copies.
 func (s *server) canErase(ctx context.Context, name string) bool {
 	m := s.machine(ctx, name)
 	return !m.isAway() && !m.PoolFailed
@@ -260,7 +261,8 @@ func (s *server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerEx
 		}
 		return retryLater("the volume grows when all its copies are enlarged, and in sync. %s", v.Status.Shown.Problem)
 	})
-	// The standbys of a shared volume follow by themselves, but only the agent knows when they have.
+	// The standbys of a shared volume get the new size by themselves, but only their agent knows when.
+	// So NodeExpandVolume is required for raw block, too.
 	return &csi.ControllerExpandVolumeResponse{CapacityBytes: size, NodeExpansionRequired: true}, err
 }
 
@@ -292,7 +294,7 @@ func (s *server) setSize(ctx context.Context, name string, size int64) error {
 	return s.awaitCache(ctx, v)
 }
 
-// awaitCache returns when the next placement will see a new spec.
+// awaitCache waits until the cache has the new spec of v, so that the next placement counts its space.
 func (s *server) awaitCache(ctx context.Context, v *api.DstVolume) error {
 	return rpc.Poll(ctx, 2*time.Second, pollPeriod/20, func() (bool, error) {
 		seen := new(api.DstVolume)

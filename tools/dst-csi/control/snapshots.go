@@ -17,8 +17,8 @@ import (
 	"dst.internal/csi/rpc"
 )
 
-// snapshot asks for a snapshot if there is none, and waits until it is ready. If the call must end
-// before, its error is ABORTED. clone is as in its spec.
+// snapshot creates a DstSnapshot if there is none, and waits until it is ready. If the call must end
+// before, the error is ABORTED. clone is the value of SnapshotSpec.Clone.
 func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api.DstSnapshot, error) {
 	snapshot := new(api.DstSnapshot)
 	err := s.get(ctx, name, snapshot)
@@ -44,7 +44,7 @@ func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api
 	return snapshot, await(ctx, s, snapshot, func() error { return s.checkTaken(ctx, snapshot) })
 }
 
-// checkTaken returns nil if a snapshot is ready. It gives up one for which the pools have no room.
+// checkTaken returns nil if a snapshot is ready. It destroys the snapshot if no pool has room for it.
 func (s *server) checkTaken(ctx context.Context, snapshot *api.DstSnapshot) error {
 	if snapshot.IsReady() && !snapshot.Spec.Destroy {
 		return nil
@@ -59,7 +59,7 @@ func (s *server) checkTaken(ctx context.Context, snapshot *api.DstSnapshot) erro
 		func(machine string) bool { return !snapshot.LacksRoomOn(machine) }) {
 		return retryLater("the agents take snapshot %s. %s", snapshot.Name, why)
 	}
-	// This fails if another attempt has begun meanwhile.
+	// The update fails with a conflict if another attempt has begun meanwhile.
 	snapshot.Spec.Destroy = true
 	if err := s.client.Update(ctx, snapshot); err != nil {
 		return retryLater("snapshot %s has changed: %v", snapshot.Name, err)
@@ -113,7 +113,7 @@ func (s *server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 	return &csi.DeleteSnapshotResponse{}, err
 }
 
-// checkErased returns nil if the object stays only for machines that can't erase their part now.
+// checkErased returns nil if the only parts left are on machines that can't erase them now.
 func (s *server) checkErased(ctx context.Context, snapshot *api.DstSnapshot) error {
 	err := retryLater("snapshot %s is being deleted", snapshot.Name)
 	for machine := range snapshot.Status.Parts {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 
-// Package dstctl runs the dstctl of the host, which fits its module and its LVM.
+// Package dstctl runs the host's own dstctl, because only that one matches the host's module and LVM.
 package dstctl
 
 import (
@@ -55,14 +55,14 @@ func Code(err error) string {
 
 // Host is the machine of this agent.
 type Host struct {
-	// Root is where its file system is mounted.
+	// Root is where the host's root file system is mounted.
 	Root string
-	// Cgroup is a folder below Root in which its programs run; empty for that of the agent. If the
-	// end of a pod killed LVM, a copy could stay suspended.
+	// Cgroup is a folder below Root: the cgroup in which the host's programs run; empty for the agent's own. In
+	// the agent's cgroup, the end of the pod could kill an LVM command, and leave a copy suspended.
 	Cgroup string
 }
 
-// Path returns the name that a file of the host has for the agent.
+// Path returns the path at which the agent finds a file of the host.
 func (h *Host) Path(name string) string { return filepath.Join(h.Root, name) }
 
 func (h *Host) command(ctx context.Context, program string, args ...string) *exec.Cmd {

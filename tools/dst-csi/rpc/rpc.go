@@ -20,7 +20,7 @@ import (
 	"dst.internal/csi/api"
 )
 
-// Version is that of DST. The build sets it.
+// Version is the version of DST. The build sets it.
 var Version = "unknown"
 
 type identity struct {
@@ -47,8 +47,8 @@ func (identity) GetPluginCapabilities(context.Context, *csi.GetPluginCapabilitie
 	}}, nil
 }
 
-// The sidecars take most codes for final, and then forget the request. So an error without a code,
-// after which work may go on, gets one that makes them repeat the call.
+// intercept logs failed calls, and gives the code UNAVAILABLE to errors without a code. The sidecars
+// treat most other codes as final and forget the request, although its work may still go on.
 func intercept(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	reply, err := handle(ctx, request)
 	if _, ok := status.FromError(err); !ok {
@@ -81,8 +81,8 @@ func Missing(field string) error {
 	return status.Errorf(codes.InvalidArgument, "the request has no %s", field)
 }
 
-// Poll calls try after each pause, until it is done. It returns the last error of try, also when
-// limit has passed, or the deadline of ctx is near. So the caller still learns what it waits for.
+// Poll calls try after each pause, until it is done. It returns the last error of try, also when limit
+// has passed or the deadline of ctx is near, so that the caller learns what it was waiting for.
 func Poll(ctx context.Context, limit, pause time.Duration, try func() (done bool, err error)) error {
 	end := time.Now().Add(limit)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Add(-2*time.Second).Before(end) {
@@ -120,7 +120,7 @@ func FSType(c *csi.VolumeCapability) string {
 	return c.GetMount().GetFsType()
 }
 
-// CheckCapability returns an error unless a volume, which is shared or not, can be used so.
+// CheckCapability returns an error unless a volume, which is shared or not, can be used with a capability.
 func CheckCapability(c *csi.VolumeCapability, shared bool) error {
 	switch fsType := FSType(c); {
 	case c.GetAccessMode() == nil || c.GetAccessType() == nil:

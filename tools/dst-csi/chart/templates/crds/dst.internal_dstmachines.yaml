@@ -64,41 +64,48 @@ spec:
             description: MachineStatus describes the pool of a machine.
             properties:
               address:
-                description: Address is where its exports listen.
+                description: Address is where the pool's exports listen.
                 type: string
               blockSize:
-                description: BlockSize is that of the pool's sectors, in bytes.
+                description: BlockSize is the sector size of the pool, in bytes.
                 format: int64
                 type: integer
               free:
-                description: Free is what it can still promise, in bytes.
+                description: Free is the space that the pool can still reserve for
+                  new copies, in bytes.
                 format: int64
                 type: integer
               key:
-                description: Key is the checksum of the secret that the machine proves.
+                description: Key is the checksum of the secret with which the machine
+                  authenticates itself.
                 type: string
               newKey:
-                description: NewKey is that of the Secret, until a replacement ends.
+                description: NewKey is the checksum of the new secret while the key
+                  is being replaced.
                 type: string
               orphanSnapshots:
-                description: OrphanSnapshots are likewise.
+                description: OrphanSnapshots are the snapshots in the pool that no
+                  DstSnapshot describes.
                 items:
                   description: OrphanSnapshot is the snapshot of a copy, as its tags
                     describe it.
                   properties:
                     attempt:
-                      description: Attempt is one quiesce of the volume.
+                      description: Attempt is one try to take a snapshot, during one
+                        quiesce of the volume.
                       properties:
                         closed:
                           description: Closed says that the quiesce has ended.
                           type: boolean
                         generation:
-                          description: Generation is that of the quiesce.
+                          description: Generation is the volume's generation during
+                            the quiesce.
                           format: int64
                           type: integer
                         holders:
-                          description: Holders are the machines that are to take it;
-                            once it is closed, those that have.
+                          description: Holders are the machines that are to take the
+                            snapshot. Once Closed is set, they are those that took
+                            it.
                           items:
                             type: string
                           type: array
@@ -107,7 +114,7 @@ spec:
                             the names in the pools.
                           type: string
                         size:
-                          description: Size is that of the volume, in bytes.
+                          description: Size is the size of the volume, in bytes.
                           format: int64
                           type: integer
                         time:
@@ -125,30 +132,33 @@ spec:
                     name:
                       type: string
                     spec:
-                      description: SnapshotSpec says of what a snapshot is.
+                      description: SnapshotSpec names the volume of a snapshot.
                       properties:
                         blockSize:
-                          description: BlockSize is likewise.
+                          description: BlockSize is the volume's sector size. Each
+                            clone inherits it.
                           format: int64
                           type: integer
                         clone:
-                          description: Clone is the DstVolume for which alone it is
-                            taken. It is destroyed when that exists.
+                          description: |-
+                            Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The
+                            snapshot is destroyed when the clone no longer needs it.
                           type: string
                         destroy:
                           description: Destroy erases the snapshot.
                           type: boolean
                         maxSize:
-                          description: MaxSize is that of the volume, and so of each
-                            clone.
+                          description: MaxSize is the volume's maximum size. Each
+                            clone inherits it.
                           format: int64
                           type: integer
                         recovered:
-                          description: Recovered says that the object was made from
-                            the disks. It is never taken again.
+                          description: Recovered says that "dst-csi recover" made
+                            the object from the disks. The snapshot is never taken
+                            again.
                           type: boolean
                         uuid:
-                          description: UUID is that of the volume.
+                          description: UUID is the volume's UUID.
                           type: string
                         volume:
                           description: Volume is the name of the DstVolume, which
@@ -166,8 +176,8 @@ spec:
                   type: object
                 type: array
               orphans:
-                description: Orphans are its copies that no DstVolume names. They
-                  stay until a person removes them.
+                description: Orphans are the copies in the pool that no DstVolume
+                  names. They stay until a person removes them.
                 items:
                   description: Orphan is a copy, as its tags describe it.
                   properties:
@@ -176,12 +186,13 @@ spec:
                         in its tags.
                       properties:
                         blockSize:
-                          description: BlockSize is that of its sectors, in bytes.
+                          description: BlockSize is the volume's sector size, in bytes.
                             A pool with larger sectors can't have a copy.
                           format: int64
                           type: integer
                         claim:
-                          description: Claim is the one for which it was made.
+                          description: Claim is the PersistentVolumeClaim for which
+                            the volume was created.
                           properties:
                             access:
                               description: Access is the access mode.
@@ -199,13 +210,14 @@ spec:
                               type: string
                           type: object
                         copies:
-                          description: Copies is the number of copies. Two get a witness.
+                          description: Copies is the number of replicas with data.
+                            A volume with two copies also gets a witness.
                           maximum: 3
                           minimum: 1
                           type: integer
                         maxSize:
-                          description: MaxSize is the size to which it can grow, in
-                            bytes.
+                          description: MaxSize is the size to which the volume can
+                            grow, in bytes.
                           format: int64
                           type: integer
                         pool:
@@ -213,24 +225,24 @@ spec:
                             have its replicas; empty for any.
                           type: string
                         request:
-                          description: 'Request is the name that CreateVolume was
-                            given: that of the PersistentVolume.'
+                          description: Request is the name that CreateVolume was given,
+                            which is the name of the PersistentVolume.
                           type: string
                         shared:
-                          description: Shared says that several machines may use it
-                            at once.
+                          description: Shared says that several machines may use the
+                            volume at once.
                           type: boolean
                         size:
                           description: Size is in bytes.
                           format: int64
                           type: integer
                         time:
-                          description: Time is when it was made, in seconds since
-                            1970.
+                          description: Time is when the volume was created, in seconds
+                            since 1970.
                           format: int64
                           type: integer
                         uuid:
-                          description: UUID is that in the superblocks.
+                          description: UUID is the volume's UUID in the superblocks.
                           type: string
                         zoneKey:
                           description: ZoneKey is the label of a Node that names its
@@ -260,14 +272,14 @@ spec:
                   empty if there is none.
                 type: string
               poolFailed:
-                description: PoolFailed says that the copies in the pool do not work
-                  either, or can't be reached.
+                description: PoolFailed says that the existing copies in the pool
+                  do not work, or can't be reached.
                 type: boolean
               problem:
-                description: Problem is why it gets no new replicas.
+                description: Problem is why the machine gets no new replicas.
                 type: string
               shownFree:
-                description: ShownFree is the same, for people.
+                description: ShownFree is Free with a unit, for "kubectl get".
                 type: string
               unreachable:
                 description: Unreachable are the machines whose pool this one can't
@@ -276,7 +288,8 @@ spec:
                   type: string
                 type: array
               version:
-                description: Version is that of the module that runs, such as "1.0.2".
+                description: Version is the version of the loaded kernel module, such
+                  as "1.0.2".
                 type: string
             type: object
         type: object

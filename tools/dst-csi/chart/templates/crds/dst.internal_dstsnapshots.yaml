@@ -49,29 +49,32 @@ spec:
           metadata:
             type: object
           spec:
-            description: SnapshotSpec says of what a snapshot is.
+            description: SnapshotSpec names the volume of a snapshot.
             properties:
               blockSize:
-                description: BlockSize is likewise.
+                description: BlockSize is the volume's sector size. Each clone inherits
+                  it.
                 format: int64
                 type: integer
               clone:
-                description: Clone is the DstVolume for which alone it is taken. It
-                  is destroyed when that exists.
+                description: |-
+                  Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The
+                  snapshot is destroyed when the clone no longer needs it.
                 type: string
               destroy:
                 description: Destroy erases the snapshot.
                 type: boolean
               maxSize:
-                description: MaxSize is that of the volume, and so of each clone.
+                description: MaxSize is the volume's maximum size. Each clone inherits
+                  it.
                 format: int64
                 type: integer
               recovered:
-                description: Recovered says that the object was made from the disks.
-                  It is never taken again.
+                description: Recovered says that "dst-csi recover" made the object
+                  from the disks. The snapshot is never taken again.
                 type: boolean
               uuid:
-                description: UUID is that of the volume.
+                description: UUID is the volume's UUID.
                 type: string
               volume:
                 description: Volume is the name of the DstVolume, which may be deleted.
@@ -82,21 +85,23 @@ spec:
             - volume
             type: object
           status:
-            description: SnapshotStatus says how far a snapshot is.
+            description: SnapshotStatus is the progress of a snapshot.
             properties:
               attempt:
-                description: Attempt is the last one of a primary.
+                description: Attempt is the latest attempt to take the snapshot. The
+                  primary's agent writes it.
                 properties:
                   closed:
                     description: Closed says that the quiesce has ended.
                     type: boolean
                   generation:
-                    description: Generation is that of the quiesce.
+                    description: Generation is the volume's generation during the
+                      quiesce.
                     format: int64
                     type: integer
                   holders:
-                    description: Holders are the machines that are to take it; once
-                      it is closed, those that have.
+                    description: Holders are the machines that are to take the snapshot.
+                      Once Closed is set, they are those that took it.
                     items:
                       type: string
                     type: array
@@ -105,7 +110,7 @@ spec:
                       names in the pools.
                     type: string
                   size:
-                    description: Size is that of the volume, in bytes.
+                    description: Size is the size of the volume, in bytes.
                     format: int64
                     type: integer
                   time:
@@ -122,7 +127,7 @@ spec:
                 type: object
               copies:
                 description: Copies is the controller's count of the machines that
-                  have it, and are not away.
+                  have the snapshot, and whose pool works.
                 type: integer
               parts:
                 additionalProperties:
@@ -131,14 +136,15 @@ spec:
                     error:
                       type: string
                     id:
-                      description: ID is that of its attempt.
+                      description: ID is the ID of the attempt that took this part.
                       type: string
                     noRoom:
                       description: NoRoom says that the pool has refused the snapshot
                         for lack of room.
                       type: boolean
                     node:
-                      description: Node is the number of that copy in the volume.
+                      description: Node is the copy's node number in the volume, as
+                        dstctl shows it.
                       type: string
                     state:
                       description: PartState is the state of a Part.

@@ -65,15 +65,16 @@ spec:
           metadata:
             type: object
           spec:
-            description: VolumeSpec says what a volume is to be.
+            description: VolumeSpec is the desired state of a volume.
             properties:
               blockSize:
-                description: BlockSize is that of its sectors, in bytes. A pool with
-                  larger sectors can't have a copy.
+                description: BlockSize is the volume's sector size, in bytes. A pool
+                  with larger sectors can't have a copy.
                 format: int64
                 type: integer
               claim:
-                description: Claim is the one for which it was made.
+                description: Claim is the PersistentVolumeClaim for which the volume
+                  was created.
                 properties:
                   access:
                     description: Access is the access mode.
@@ -90,7 +91,8 @@ spec:
                     type: string
                 type: object
               copies:
-                description: Copies is the number of copies. Two get a witness.
+                description: Copies is the number of replicas with data. A volume
+                  with two copies also gets a witness.
                 maximum: 3
                 minimum: 1
                 type: integer
@@ -99,7 +101,8 @@ spec:
                   a creation that gives up.
                 type: boolean
               maxSize:
-                description: MaxSize is the size to which it can grow, in bytes.
+                description: MaxSize is the size to which the volume can grow, in
+                  bytes.
                 format: int64
                 type: integer
               pool:
@@ -107,8 +110,8 @@ spec:
                   replicas; empty for any.
                 type: string
               recovered:
-                description: Recovered says that the object was made from the disks,
-                  which may have data.
+                description: Recovered says that "dst-csi recover" made the object
+                  from the disks, which may have data.
                 type: boolean
               replicas:
                 description: Replicas are the machines with a copy or a witness.
@@ -116,22 +119,23 @@ spec:
                   description: Replica is a copy or a witness.
                   properties:
                     cloned:
-                      description: Cloned says that it begins with the snapshot on
-                        that machine.
+                      description: Cloned says that the replica is created from the
+                        source snapshot on its machine.
                       type: boolean
                     machine:
                       type: string
                     phase:
-                      description: Phase says how far a replica is on its way out
-                        of a volume.
+                      description: Phase says how far the removal of a replica has
+                        come.
                       enum:
                       - Leaving
                       - Removed
                       type: string
                     temporary:
                       description: |-
-                        Temporary says that the cloned replica only fills the other copies, because its pool has no room
-                        for the volume. It is never wanted, and no pod gets the volume while it is a member.
+                        Temporary says that this cloned replica is only the source from which the other copies are synced,
+                        because its pool has no room for the volume. Its phase is never Wanted, and no pod gets the volume
+                        while it is a member.
                       type: boolean
                     witness:
                       type: boolean
@@ -140,11 +144,12 @@ spec:
                   type: object
                 type: array
               request:
-                description: 'Request is the name that CreateVolume was given: that
-                  of the PersistentVolume.'
+                description: Request is the name that CreateVolume was given, which
+                  is the name of the PersistentVolume.
                 type: string
               shared:
-                description: Shared says that several machines may use it at once.
+                description: Shared says that several machines may use the volume
+                  at once.
                 type: boolean
               size:
                 description: Size is in bytes.
@@ -154,7 +159,7 @@ spec:
                 description: Source is the snapshot that a clone begins with.
                 properties:
                   copy:
-                    description: Copy is its name in the pools.
+                    description: Copy is the snapshot's name in the pools.
                     type: string
                   numbers:
                     description: Numbers are the node numbers of the cloned replicas
@@ -174,11 +179,12 @@ spec:
                 - snapshot
                 type: object
               time:
-                description: Time is when it was made, in seconds since 1970.
+                description: Time is when the volume was created, in seconds since
+                  1970.
                 format: int64
                 type: integer
               uuid:
-                description: UUID is that in the superblocks.
+                description: UUID is the volume's UUID in the superblocks.
                 type: string
               zoneKey:
                 description: ZoneKey is the label of a Node that names its zone.
@@ -200,17 +206,18 @@ spec:
                   description: Copy is the logical volume of a replica.
                   properties:
                     address:
-                      description: Address is that of its export; empty until it has
-                        had one.
+                      description: Address is the address of the copy's export; empty
+                        until the copy was first exported.
                       type: string
                     error:
-                      description: Error is why it is not as the spec asks.
+                      description: Error is why the copy does not match the spec.
                       type: string
                     gone:
-                      description: Gone says that it was erased, as the spec asks.
+                      description: Gone says that the copy was erased, as the spec
+                        asks.
                       type: boolean
                     size:
-                      description: Size is that of the largest volume that it can
+                      description: Size is the largest volume size that the copy can
                         hold, in bytes.
                       format: int64
                       type: integer
@@ -223,36 +230,39 @@ spec:
                 description: Copies has an entry from the agent of each replica.
                 type: object
               error:
-                description: Error is why the primary or the idle primary can't do
-                  its work.
+                description: Error is why the primary's agent can't start the volume
+                  or change it.
                 type: string
               fenced:
                 additionalProperties:
                   type: string
-                description: Fenced has the token of each machine that has lost the
-                  volume, from the agent that knows.
+                description: |-
+                  Fenced has the Use.Token of each machine that has lost the volume. The agent that fenced the
+                  machine writes it, or the machine's own agent.
                 type: object
               formatted:
                 description: Formatted is set by an agent before the first use.
                 type: boolean
               idlePrimary:
-                description: IdlePrimary is the machine that the controller has chosen
-                  to run an unused volume.
+                description: |-
+                  IdlePrimary is the machine that the controller has chosen to run the volume while no pod uses it,
+                  for example for a resync or a snapshot.
                 type: string
               report:
-                description: Report is the last one of a primary. The first one says
-                  that the volume exists.
+                description: Report is the latest report from a primary's agent. The
+                  first report shows that the volume was created.
                 properties:
                   busy:
-                    description: Busy says that it moves data, or scrubs.
+                    description: Busy says that the volume moves data, or scrubs.
                     type: boolean
                   format:
                     description: Format is the oldest release that can run the volume,
                       such as "1.0".
                     type: string
                   generation:
-                    description: Generation is that of the record. It orders the reports
-                      of different primaries.
+                    description: |-
+                      Generation is the generation of the volume's membership record. It orders the reports of different
+                      primaries.
                     format: int64
                     type: integer
                   health:
@@ -263,8 +273,8 @@ spec:
                       description: Member is a node that the superblocks name.
                       properties:
                         machine:
-                          description: Machine is empty if no agent has reported its
-                            address.
+                          description: Machine is empty if no agent has reported the
+                            member's address.
                           type: string
                         state:
                           description: State is as in "dstctl node show".
@@ -279,12 +289,13 @@ spec:
                     type: array
                   newestFor:
                     description: NewestFor is the primary's release, such as "1.2",
-                      if that knows no newer format.
+                      if that release has no newer format for the volume.
                     type: string
                   primary:
                     type: string
                   problem:
-                    description: Problem is the first one, without its advice.
+                    description: Problem is the first sentence of the first problem
+                      that dstctl reports.
                     type: string
                   scrubbed:
                     description: Scrubbed is when the last scrub has ended, in seconds
@@ -333,25 +344,28 @@ spec:
                 type: object
               suspect:
                 description: Suspect is set by the controller while the agents are
-                  to fence the user.
+                  to fence the machine that uses the volume.
                 type: boolean
               upgrade:
-                description: Upgrade is set by the controller while the volume is
-                  to get the newest format of this release.
+                description: Upgrade names a release. The controller sets it while
+                  the volume is to get that release's newest format.
                 type: string
               users:
                 additionalProperties:
-                  description: Use is one stage of a volume on a machine.
+                  description: Use is the state of a volume on one machine, from NodeStageVolume
+                    to NodeUnstageVolume.
                   properties:
                     running:
                       description: Running says that the machine has got the volume.
                         Otherwise it still waits for it.
                       type: boolean
                     stalled:
-                      description: Stalled says that it has had no quorum for a minute.
+                      description: Stalled says that the volume has had no quorum
+                        on this machine for a minute.
                       type: boolean
                     token:
-                      description: Token is random, and new for each stage.
+                      description: Token is random, and new each time the volume is
+                        staged.
                       type: string
                   required:
                   - running
