@@ -12,20 +12,36 @@ load ../lib/corpus
 
 export BATS_TEST_TIMEOUT=600
 
-old_pool() {
-	hosts a
-	unpacked pool
+old_pools() {
+	local m
+	unpacked pools
+	bytes=$(stat -c %s "$part/a.disk") hosts a b w
 	corpus_data
-	dd if="$part/disk" of="${pv[a]}" bs=1M conv=fsync,sparse status=none
-	sed "s|/dev/loop[0-9]*|${pv[a]}|" "$part/pool.json" | inside a tee /etc/dst/pool.json
-	on a key replace "$(key_of a)"
-	restore a
-	got "$old" "$(device a)"
-	on a volume clone v@first before
-	got "$new" "$(device_of a before)"
-	all_well a
+	for m in a b w; do
+		filled_from "$part/$m.disk" "${pv[$m]}"
+		sed -i "s|/dev/loop[0-9]*|${pv[$m]}|" "$part/$m/pool.json"
+		tar -C "$part/$m" -c . | inside "$m" tar -C /etc/dst -x
+	done
+	restore w b a
+	all_well a b w
+	# After a power failure, either machine may become the primary.
+	local primary=a standby=b
+	has_role a primary || primary=b standby=a
+	got_both_ends "$(device $primary)" "$old" "$new"
+	got_both_ends "$(device_of a child)" "$new" "$old"
+	equal snapshots "$(on w snapshot list v --json | jq -r '.[].snapshot' | xargs)" "first second"
+	on b volume clone v@first before --on b
+	got_both_ends "$(device_of b before)" "$new" "$new"
+
+	isolate $primary
+	becomes $standby primary
+	got_both_ends "$(device $standby)" "$old" "$new"
+	reconnect $primary
+	all_well a b w
+	on w snapshot rollback v second
+	got_both_ends "$(device $standby)" "$new" "$old"
 }
-@test "a pool with a volume and a snapshot" { each_release old_pool; }
+@test "pools start with their key, and a volume fails over, is cloned and is rolled back" { each_release old_pools; }
 
 @test "a pool whose file has an unknown key is not taken for lost" {
 	pools a
@@ -35,7 +51,7 @@ old_pool() {
 	not healthy a
 }
 
-@test "no option, key of JSON or metric has gone" {
+@test "no option, key of JSON, metric, tag, file or reply of 'pool serve' has gone" {
 	names_for_scripts > "$BATS_TEST_TMPDIR/names"
 	equal missing "$(LC_ALL=C sort -u "$BATS_TEST_DIRNAME"/../corpus/*/names.txt | LC_ALL=C comm -23 - "$BATS_TEST_TMPDIR/names")" ""
 }

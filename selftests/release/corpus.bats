@@ -6,18 +6,18 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
+load ../lib/parity
 load ../lib/corpus
-
 
 # connected NAME: puts the disks of that part into ${disks[@]}
 connected() {
 	local file
-	policies mirror spread sites
+	policies mirror spread sites stripe
 	unpacked "$1"
 	disks=()
 	for file in "$part"/*; do
 		disks+=("$(loop_disk "${file##*/}" "$(stat -c %s "$file")")")
-		dd if="$file" of="${disks[-1]}" bs=1M conv=fsync,sparse status=none
+		filled_from "$file" "${disks[-1]}"
 	done
 	corpus_data
 }
@@ -105,6 +105,66 @@ journal() {
 	works_on
 }
 @test "a journal is replayed, also without any one disk" { each_release journal; }
+
+# large_mirror NAME MIB: the data area of its disks begins at that MiB
+large_mirror() {
+	connected "$1"
+	# The bitmap does not mark this range. So the resync overwrites it only if it can't read the bitmap.
+	raw=1 put "$new" "${disks[1]}" $(($2 + 2))
+	again v "${disks[@]}"
+	in_sync v
+	stop v
+	raw=1 got "$new" "${disks[1]}" $(($2 + 2))
+	raw=1 put "$old" "${disks[1]}" $(($2 + 2))
+	recovered v "${disks[1]}"
+	got_both_ends /dev/dst/v "$old" "$new"
+}
+@test "a mirror of 20 GiB resyncs only what a copy has missed" { each_release large_mirror large 64; }
+@test "a mirror of 3 TiB that can grow to 1 PiB does so, too" { each_release large_mirror huge 1024; }
+
+# without NAME NODE...: v runs on the other disks of that part
+without() {
+	connected "$1"
+	# shellcheck disable=SC2046 # several words
+	again v $(except "${@:2}")
+}
+
+stripes() {
+	without stripes 0
+	got_both_ends /dev/dst/v "$old" "$new"
+	run_deferred
+	without stripes
+	got_both_ends /dev/dst/v "$old" "$new"
+	in_sync v
+	dstctl volume scrub v --wait
+	put_both_ends /dev/dst/v "$new" "$old"
+	got_both_ends /dev/dst/v "$new" "$old"
+}
+@test "stripes with two copies, also without one disk" { each_release stripes; }
+
+two_parities() {
+	local missing
+	for missing in '0 1' '2 3' '4 5' ''; do
+		# shellcheck disable=SC2086 # several words
+		without two-parities $missing
+		got "$old" /dev/dst/v
+		got "$new" /dev/dst/v "$(last_mib /dev/dst/v)"
+		[ ! "$missing" ] || run_deferred
+	done
+	dmesg_since | grep "replays 1 transactions"
+	in_sync v
+	dstctl volume scrub v --wait
+}
+@test "two parities and the journal of a large volume, also without two disks" { each_release two_parities; }
+
+missed_stripes() {
+	without missed-stripes
+	got_both_ends /dev/dst/v "$old" "$new"
+	in_sync v
+	got_both_ends /dev/dst/v "$old" "$new"
+	dstctl volume scrub v --wait
+}
+@test "a node gets the stripes that it has missed" { each_release missed_stripes; }
 
 configured() {
 	connected configured
