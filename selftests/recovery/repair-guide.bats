@@ -6,29 +6,11 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 load ../lib/machines
+load ../lib/guide
 
+export page=repair.md
 warning_allow 'has been outdated since' 'has no redundancy'
 
-# section TITLE: the next steps are those below this heading
-section() {
-	mapfile -t quoted < <(awk -v title="## $1" '/^## / { here = $0 == title } here && sub(/^       /, "")' "$BATS_TEST_DIRNAME/../build/repair.md")
-	at_line=0
-}
-# Numbers and the widths of columns vary.
-_plain() { sed -E 's/[0-9]+/N/g; s/ +/ /g'; }
-# step [STATUS]: runs the next command of the section. It must exit with that status, or with 0
-step() {
-	local command output status=0
-	while [[ ${quoted[at_line]} != '# '* ]]; do at_line=$((at_line + 1)) && [ "$at_line" -lt "${#quoted[@]}" ]; done
-	command=${quoted[at_line]#\# }
-	output=$(in_ns "${ns:-init}" sh -c "$command" 2>&1) || status=$?
-	printf '# %s\n%s\n' "$command" "$output"
-	equal status "$status" "${1:-0}"
-	while at_line=$((at_line + 1)) && [[ ${quoted[at_line]:-#} != '#'* && ${quoted[at_line]} != find* ]]; do
-		[ "${quoted[at_line]}" = ... ] || _plain <<< "$output" | grep -F -- "$(_plain <<< "${quoted[at_line]}")" > /dev/null ||
-			{ echo "it has not printed: ${quoted[at_line]}"; return 1; }
-	done
-}
 # disks NAME...: makes disks, such as /dev/sdb
 disks() { local name; for name; do disk "$name" 64 > /dev/null; done; }
 # filled POLICY NODE...: creates the volume "data", which begins with $old
