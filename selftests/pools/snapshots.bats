@@ -58,7 +58,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 
 @test "snapshots outlive their volume, are no nodes, and bring it back under its name" {
 	local dev
-	warning_allow 'all has changed'
+	warning_allow 'listed as changed'
 	pools a
 	on a volume create v --size 8M --on a
 	fill a
@@ -121,7 +121,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 }
 
 @test "a machine that is away misses a snapshot, and what it keeps is never taken for a later one" {
-	warning_allow 'all has changed' 'as soon as it can' 'copies have this snapshot'
+	warning_allow 'listed as changed' 'as soon as it can' 'copies have this snapshot'
 	pools a b c
 	on a volume create v --size 8M --on a,b
 	on a snapshot create v one

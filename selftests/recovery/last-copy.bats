@@ -76,7 +76,7 @@ load ../lib/members
 	heal_host 1
 	refused "no quorum.*--force-quorum" dstctl volume recover v "${where[1]}" --accept-data-loss --takeover
 	before=$(data_sum /dev/d0)
-	refused "To give it up, do not name it" dstctl volume recover v "${where[1]}" "${where[0]}-gone" --force-quorum --accept-data-loss --takeover
+	refused "To recover without it, list only the other nodes" dstctl volume recover v "${where[1]}" "${where[0]}-gone" --force-quorum --accept-data-loss --takeover
 	recovered v "${where[1]}" --takeover > "$BATS_TEST_TMPDIR/said"
 	grep "^Mixed: .*former contents" "$BATS_TEST_TMPDIR/said"
 	status_says "node 0 .*given up for good"
@@ -156,7 +156,7 @@ witnessed() {
 	sleep 10
 	state_is 0 outdated
 	dstctl volume stop v --force
-	refused "To give it up, do not name it" dstctl volume recover v "${where[@]}" --force-quorum --accept-data-loss --takeover
+	refused "To recover without it, list only the other nodes" dstctl volume recover v "${where[@]}" --force-quorum --accept-data-loss --takeover
 	run -0 recovered v "${where[0]}" --takeover
 	[[ $output == *"warning: this copy has been outdated since 2"* ]]
 	got "$old" /dev/dst/v 3

@@ -337,7 +337,7 @@ first_write_in() {
 		dd if="${!from[extent]}" bs=1M skip="$extent" count=1 status=none
 	done > "$BATS_TEST_TMPDIR/wanted"
 	refused "volume recover" dstctl volume assemble v /dev/a /dev/c
-	refused "To give it up, do not name it" dstctl volume recover v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c
+	refused "To recover without it, list only the other nodes" dstctl volume recover v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c
 	recovered v /dev/a /dev/c > "$BATS_TEST_TMPDIR/said"
 	grep "^Old: up to 2M" "$BATS_TEST_TMPDIR/said"
 	got "$BATS_TEST_TMPDIR/wanted" /dev/dst/v

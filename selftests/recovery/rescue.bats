@@ -64,11 +64,11 @@ only_lost() {
 	dstctl volume stop v --force
 	before=$(sum "${others[0]}")
 	run -0 --separate-stderr dstctl volume recover v "${others[@]}"
-	[[ ${lines[0]} == "Nodes to give up for good: $x, $y "* ]]
+	[[ ${lines[0]} == "Nodes to abandon: $x, $y "* ]]
 	equal cost "${lines[1]}" "Lost: up to ${#shared[@]}M have no copy left"
 	equal "next step" "${lines[-1]}" "Nothing was changed. To go on, add --accept-data-loss"
 	equal disk "$(sum "${others[0]}")" "$before"
-	refused "To give it up, do not name it" dstctl volume recover v "${disks[@]}"
+	refused "To recover without it, list only the other nodes" dstctl volume recover v "${disks[@]}"
 	dm_heal "n$y" "/dev/d$y"
 	again v "${disks[@]}"
 	got "$old" /dev/dst/v

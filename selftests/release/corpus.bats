@@ -87,7 +87,7 @@ asynchronous() {
 	started asynchronous
 	retry 30 node_is v 2 state write-behind
 }
-@test "an asynchronous copy trails again, and can run the volume alone" {
+@test "an asynchronous copy returns, and can run the volume alone" {
 	warning_allow 'To keep its data, also name it' 'has been outdated since'
 	each_release asynchronous
 }

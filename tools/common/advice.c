@@ -10,7 +10,7 @@
 
 /* An @ stands for the volume. "selftests/lint advice" checks that the module uses each entry. */
 static const char *const texts[] = {
-	[DST_ADVICE_BARS_USER] = ". --force takes the disk away from it",
+	[DST_ADVICE_BARS_USER] = ". --force ends that session, and its machine loses the disk",
 	[DST_ADVICE_CATCH_UP] =
 		". Let it catch up first. With the policy sites, run 'dstctl volume set @ --param sync=1'",
 	[DST_ADVICE_COMPARING] = ". Try again when 'dstctl volume show' reports nothing dirty",
@@ -70,7 +70,7 @@ static const char *const texts[] = {
 		". Give one node as export:NAME, or run 'dstctl export add @ none' with --listen and --allow",
 	[DST_ADVICE_RAW_READ_ONLY] = ": use it with --raw --read-only",
 	[DST_ADVICE_SALVAGE] =
-		". Bring more nodes back, also outdated ones. Or copy what the disks have with 'dstctl node salvage DEV... FILE'",
+		". Bring more nodes back, including outdated ones. Or copy what the disks have with 'dstctl node salvage DEV... FILE'",
 	[DST_ADVICE_SHRINK] = ". --shrink destroys all data beyond the new size",
 	[DST_ADVICE_SLOW_CONNECT] = ": try fewer --connections",
 	[DST_ADVICE_SLOW_COPY] =

@@ -310,7 +310,7 @@ static const struct option_def node_set_options[] = {
 
 static const struct option_def node_remove_options[] = {
 	{ .name = "local", .help = "do not delete its copy in a pool" },
-	{ .name = "force", .help = "also the third vote, without which no standby can take over" },
+	{ .name = "force", .help = "even if no standby can take over without its vote" },
 	{ .name = "accept-data-loss", .help = forget_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },
@@ -340,7 +340,7 @@ static const struct option_def node_clone_options[] = {
 
 static const struct option_def node_wipe_options[] = {
 	{ .name = "accept-data-loss",
-	  .help = "also half an adoption, or a disk of a newer DST. DATA IS LOST" },
+	  .help = "even a half-adopted disk, or one of a newer DST. ITS DATA IS LOST" },
 	{ 0 },
 };
 
@@ -453,7 +453,7 @@ static const struct option_def volume_clone_options[] = {
 	{ 0 },
 };
 
-static const char look_help[] = "also look there, if no copy or snapshot here leads to them";
+static const char look_help[] = "search these machines too, if this one does not know them";
 
 static const struct option_def snapshot_options[] = {
 	{ .name = "on", .arg = "MACHINES", .help = look_help },
@@ -462,7 +462,7 @@ static const struct option_def snapshot_options[] = {
 
 static const struct option_def snapshot_rollback_options[] = {
 	{ .name = "no-snapshot", .help = "do not keep the present state. THAT STATE IS LOST" },
-	{ .name = "force", .help = "no machine out of reach has the shared volume open" },
+	{ .name = "force", .help = "confirm that no absent machine has the volume open" },
 	{ .name = "abort", .help = "in place of SNAP: give an unfinished rollback up" },
 	{ .name = "accept-data-loss", .help = "with --abort: keep A MIX OF OLD AND NEW DATA" },
 	{ .name = "on", .arg = "MACHINES", .help = look_help },
@@ -575,7 +575,7 @@ static const struct option_def pool_serve_options[] = {
 	{ 0 },
 };
 
-static const char meet_help[] = "also these, which share no volume with the others yet";
+static const char meet_help[] = "add these machines, which share no volume with the others yet";
 
 static const struct option_def machine_list_options[] = {
 	{ .name = "on", .arg = "MACHINES", .help = meet_help },
@@ -668,7 +668,7 @@ const struct command all_commands[] = {
 	{ "volume", "scrub", "[VOL]", 0, 1, "compare all copies in the background",
 	  volume_scrub_options, volume_scrub },
 	{ "volume", "quiesce", "VOL", 1, 1,
-	  "hold the writes for a moment, so that snapshots of the nodes are one instant",
+	  "hold writes briefly, so that snapshots of the nodes show one point in time",
 	  volume_quiesce_options, volume_quiesce },
 	{ "volume", "resume", "VOL", 1, 1, "end a quiesce. This fails if it has ended before",
 	  volume_resume_options, volume_resume },
@@ -717,7 +717,7 @@ const struct command all_commands[] = {
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk",
 	  node_wipe_options, node_wipe },
 	{ "snapshot", "create", "VOL NEW", 2, 2,
-	  "take a snapshot of a volume in pools, at one instant on all its machines",
+	  "take a snapshot of a volume in pools, at one point in time on all machines",
 	  snapshot_create_options, snapshot_create },
 	{ "snapshot", "list", "VOL", 1, 1, "list the snapshots of a volume, also of a deleted one",
 	  snapshot_options, snapshot_list },
@@ -771,7 +771,7 @@ const struct command all_commands[] = {
 	  "move all volumes off a machine, also off a dead one. Its snapshots stay",
 	  machine_evacuate_options, machine_evacuate },
 	{ "machine", "forget", "MACHINE", 1, 1,
-	  "stop looking for a machine that is retired or lost. This deletes no data", no_options,
+	  "stop looking for a machine that is gone for good. This deletes no data", no_options,
 	  machine_forget },
 	{ "copy", "create", "VOL", 1, 1, "make an empty copy in the pool, and export it",
 	  copy_create_options, copy_create },

@@ -163,7 +163,7 @@ static void rebuilt_from_wrong_shards(void)
 
 	for (info.copies = 3; info.copies <= 4; info.copies++)
 		state(info, DST_VOLUME_STATE_ACTIVE,
-		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Check or restore the sectors that 'dstctl map' calls maybe-wrong. Only then end this warning; dstctl volume scrub v --accept-data-loss");
+		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. A REPAIR CAN'T CORRECT THAT. Check or restore the sectors that 'dstctl map' calls maybe-wrong. Only then end this warning; dstctl volume scrub v --accept-data-loss");
 }
 
 static void states(void)

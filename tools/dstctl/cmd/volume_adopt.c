@@ -142,7 +142,7 @@ static int check_not_reformatted(const struct adoption *a)
 	return refuse("%s was repaired or formatted since its adoption began, and holds %s. %s. %s",
 		      a->path, found.type,
 		      "To keep that, run 'dstctl node wipe --accept-data-loss', and adopt it anew",
-		      "--force brings its old start back, which DESTROYS later changes");
+		      "--force writes back the saved first part of the disk, which DESTROYS the changes since then");
 }
 
 static int resume(const struct request *r, struct adoption *a)

@@ -39,7 +39,7 @@ static int clear_extents(struct context *ctx)
 		return EXIT_REFUSED;
 	if (!placed)
 		return refuse("volume %s: %s: see 'dstctl status %s'", ctx->args[0],
-			      "some lost extents have no node yet, so writes to them would wait. First replace the nodes that were given up",
+			      "some lost extents have no node yet, so writes to them would wait. First replace the abandoned nodes",
 			      ctx->args[0]);
 	if (dst_volume__clear(ctx->dst, ctx->args[0]))
 		return refused(ctx);

@@ -119,7 +119,7 @@ int no_such_policy(const struct context *ctx, const char *policy)
 	char choices[MESSAGE_SIZE];
 
 	if (!dst_policy__for_each(ctx->dst, policy, ignore_policy, NULL))
-		return refuse_with(EAGAIN, "policy %s has just got a program. Repeat the command",
+		return refuse_with(EAGAIN, "policy %s was loaded just now. Repeat the command",
 				   policy);
 	if (meant)
 		return refuse_with(ENOPKG, "there is no policy '%s'. Did you mean '%s'?", policy,
@@ -262,7 +262,7 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
 	if (ctx->nargs < 2 && !own && !scan->nr)
 		return refuse("no export and no unused disk of this machine %s %s. %s",
 			      "is a node of volume", name,
-			      "Give the address of one of its nodes, or the volumes below it");
+			      "Give the address of one of its nodes. If its nodes are DST volumes, give their paths");
 	for (n = 0; n < scan->nr; n++)
 		if (!is_given(ctx, scan->found[n].path) &&
 		    dst_volume_spec__add_node(spec, scan->found[n].path, NULL))

@@ -32,7 +32,7 @@ static void print_absent(const struct context *ctx, const struct dst_recovery_co
 		puts("No node with data is absent");
 		return;
 	}
-	fputs(cost->abandons ? "Nodes to give up for good:" : "Absent nodes:", stdout);
+	fputs(cost->abandons ? "Nodes to abandon:" : "Absent nodes:", stdout);
 	for (i = 0; i < json_array_size(nodes); i++)
 		printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(nodes, i)));
 	puts(ctx->nargs > 1 ? " (only the nodes that you have named were asked)" : "");
@@ -150,7 +150,7 @@ static int not_recovered(const struct context *ctx, int err)
 	if (snapshot)
 		return refuse_with(-err, "%s. %s", why, snapshot);
 	if (err == -EHOSTDOWN)
-		return refuse_with(-err, "%s. Repair that node. To give it up, do not name it",
+		return refuse_with(-err, "%s. Repair that node. To recover without it, list only the other nodes",
 				   why);
 	if (err == -EAGAIN && !option(ctx, "force-quorum"))
 		return refuse_with(-err, "%s. Make sure that the old primary is off, and add %s",

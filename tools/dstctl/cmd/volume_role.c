@@ -279,8 +279,8 @@ int resolve_on_standby(const struct context *ctx, uint32_t number, bool *done)
 	*done = json_is(role.volume, "state", "standby") && loser &&
 		!json_flag(role.volume, "has_primary") && json_find(nodes, "state", "rejected");
 	if (*done && json_find(nodes, "state", "reconnecting"))
-		status = refuse("the side of a node that can't be reached is not known. %s",
-				"Name the nodes that count to 'dstctl volume recover'");
+		status = refuse("a node can't be reached, so its side is unknown. %s",
+				"Run 'dstctl volume recover' with the nodes whose data you want to keep");
 	else if (*done && start_other_side(ctx, nodes, loser))
 		status = refused(ctx);
 	json_array_foreach(nodes, i, node)

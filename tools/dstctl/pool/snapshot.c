@@ -170,7 +170,7 @@ static const char *add_ready_tags(const json_t *snapshot, const struct dstb_supe
 	if ((!whole || dstb_has_parity(&super->geo)) && strcmp(disk_state(super), "quiesced"))
 		return "the volume was not quiesced, or this copy was not in sync";
 	if (*json_text(snapshot, "generation") && lvm_number(snapshot, "generation") != generation)
-		return "it is from another instant";
+		return "it is from another point in time";
 	return disk_why_inconsistent(super);
 }
 

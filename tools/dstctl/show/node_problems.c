@@ -57,7 +57,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 				      node->sync_rate, text));
 		break;
 	case DST_NODE_STATE_WRITE_BEHIND:
-		fputs("it catches up, and is then no asynchronous copy", out);
+		fputs("it is catching up. After that, writes wait for it again", out);
 		break;
 	case DST_NODE_STATE_RECONNECTING:
 	case DST_NODE_STATE_OUTDATED:

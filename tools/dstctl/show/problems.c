@@ -132,7 +132,7 @@ static void advise_dry_run(json_t *problem, const json_t *volume)
 	}
 	if (has_parity(volume) && json_find(json_object_get(volume, "nodes"), "state", "syncing"))
 		add_advice(problem,
-			   "COPY WHAT YOU CAN STILL READ: a stop may forget the last few MiB of a resync");
+			   "COPY WHAT YOU CAN STILL READ: stopping the volume may undo the last few MiB of a resync");
 	add_advice(problem, "If disks are lost for good, stop the volume. ITS USERS GET ERRORS");
 	add_advice(problem, "Then see what it costs to start it without them");
 	add_command(problem, "dstctl volume stop %s --force", name);
@@ -231,7 +231,7 @@ static void add_bad_disks_problem(json_t *volume)
 
 	if (has_parity(volume))
 		add_advice(problem,
-			   "First bring back the missing nodes, also outdated ones. If the disks only fail writes, nothing is lost, and you may also replace these nodes");
+			   "First bring back the missing nodes, including outdated ones. If the disks only fail writes, nothing is lost, and you may also replace these nodes");
 	advise_dry_run(problem, volume);
 }
 
@@ -359,14 +359,14 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 	if (!volume->lost_extents)
 		return;
 	problem = add_problem(problems, "extents-lost",
-			      "%s %s with the nodes that were given up. %s",
+			      "%s %s with the abandoned nodes. %s",
 			      size_text(volume->lost_extents, size),
 			      volume->data_shards ? "have lost some of their blocks" : "are lost",
 			      volume->data_shards ? "These blocks fail until they are written" :
 						    "Requests for them fail");
 	if (volume->lost_unplaced) {
 		add_advice(problem, "Before you can confirm the loss, they need other nodes");
-		add_advice(problem, "Replace those that were given up, unless healing finds room");
+		add_advice(problem, "Replace the abandoned nodes, unless healing finds room");
 	}
 	add_advice(problem, "Save the list of their sectors, and find the files that use them");
 	add_command(problem, "dstctl map %s", volume->name);
@@ -464,7 +464,7 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 {
 	if (volume->maybe_wrong) {
 		add_advice(problem, "Shards were computed from them, so THE DATA MAY BE WRONG");
-		add_advice(problem, "NO REPAIR CAN MEND THAT");
+		add_advice(problem, "A REPAIR CAN'T CORRECT THAT");
 		add_advice(problem, MAYBE_WRONG_ADVICE);
 		add_advice(problem, "Only then end this warning");
 		add_command(problem, "dstctl volume scrub %s --accept-data-loss", volume->name);
@@ -479,7 +479,7 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 	}
 	add_advice(problem, "One parity can't tell which shard is wrong");
 	add_advice(problem, "Restore the sectors that " SECTOR_LIST " lists, and scrub again");
-	add_advice(problem, "Or name the bad disk, if you know it. ANY OTHER ONE GETS WRONG DATA");
+	add_advice(problem, "Or name the bad disk, if you know it. NAMING A GOOD DISK CORRUPTS IT");
 	add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER --accept-data-loss",
 		    volume->name);
 }
@@ -501,7 +501,7 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 	}
 	if (volume->maybe_wrong) {
 		add_advice(problem,
-			   "They were copied since, so THE DATA MAY BE WRONG also where copies agree");
+			   "One version has been copied to another node, so THE DATA MAY BE WRONG even where the copies agree");
 		add_advice(problem, MAYBE_WRONG_ADVICE);
 	} else {
 		if (volume->copies > 2) {
@@ -533,7 +533,7 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 	add_state_problem(problems, volume);
 	if (volume->writes_lost) {
 		problem = add_problem(problems, "writes-lost",
-				      "writes that were not flushed may be gone with a cache");
+				      "a disk has lost its write cache, so writes that were not flushed may be lost");
 		add_advice(problem, "All flushes fail. Stop its users, and confirm the loss");
 		add_advice(problem, "Then check the file system or the database on it");
 		add_command(problem, "dstctl volume clear %s --accept-data-loss", volume->name);

@@ -125,7 +125,7 @@ void add_standby_problems(json_t *volume)
 	if (json_flag(volume, "split_brain"))
 		add_problem(problems, "split-brain", "%s. %s. %s",
 			    "if another machine runs the volume, follow its status, or stop it there",
-			    "Otherwise choose a side, and name a node of the other one to 'dstctl node resolve'",
+			    "Otherwise choose the side to keep, and run 'dstctl node resolve' for a node of the other side",
 			    "All writes of that other side are lost");
 	add_common_problems(volume, "this machine");
 	if (json_number(volume, "held"))
