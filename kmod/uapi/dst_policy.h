@@ -177,7 +177,7 @@ struct dstb_pick {
 	__u32 reserved;
 };
 
-/* The state of a node, as in status and events. See docs/user/glossary.md. */
+/* The state of a node, as in status and events. See docs/user/monitoring.md. */
 enum dstb_node_state {
 	DSTB_NODE_CONNECTING = 0,
 	DSTB_NODE_IN_SYNC = 1,

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# What a volume costs. The tests print the figures of docs/user/performance.md.
+# What a volume costs. The tests print the figures of docs/dev/benchmarks.md.
 load ../lib/helpers
 load ../lib/volumes
 
