@@ -328,7 +328,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 			stop_predecessor(node, &theirs->label, timeline);
 		reject(node, DST_REJECTION_SPLIT_BRAIN,
 		       forked ? "split brain: it was written independently of this volume" :
-				"it was given up for good, and may have data that the volume lacks");
+				"a recovery has abandoned it, and it may have data that the volume lacks");
 	} else if (err) {
 		dstb_join_failed(node, err);
 	} else if (verdict == DSTB_VERDICT_INVALID && !is_given_up(node)) {

@@ -79,7 +79,7 @@ load ../lib/members
 	refused "To recover without it, list only the other nodes" dstctl volume recover v "${where[1]}" "${where[0]}-gone" --force-quorum --accept-data-loss --takeover
 	recovered v "${where[1]}" --takeover > "$BATS_TEST_TMPDIR/said"
 	grep "^Mixed: .*former contents" "$BATS_TEST_TMPDIR/said"
-	status_says "node 0 .*given up for good"
+	status_says "node 0 .*abandoned"
 	got "$old" /dev/dst/v
 	writes 0
 	stop v

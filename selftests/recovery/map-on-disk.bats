@@ -344,7 +344,7 @@ first_write_in() {
 	stop v
 	equal abandoned "$("$superdump" /dev/a | jq -c '[.super.nodes[].abandoned]')" '[false,true,false]'
 	again v /dev/a /dev/b /dev/c
-	because 1 rejected "given up for good"
+	because 1 rejected "has abandoned it"
 	dstctl node resolve v 1 --accept-data-loss
 	retry 30 works 1
 	dstctl volume rebalance v

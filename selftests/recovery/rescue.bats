@@ -175,7 +175,7 @@ colocated() {
 	before=$(sum "/dev/d$y")
 	stop v
 	again v "${disks[@]}"
-	because "$y" rejected "given up for good"
+	because "$y" rejected "has abandoned it"
 	status_says "dstctl node resolve v $y --accept-data-loss"
 	equal disk "$(sum "/dev/d$y")" "$before"
 	dstctl node resolve v "$y" --accept-data-loss
@@ -416,7 +416,7 @@ half_resynced() {
 	stop v
 	for i in 2 3 4; do dm_heal "n$i" "/dev/d$i"; done
 	again v "${disks[@]}"
-	because 2 rejected "given up for good"
+	because 2 rejected "has abandoned it"
 	got "$new" /dev/dst/v
 }
 

@@ -207,13 +207,13 @@ static bool advise_last_holder(json_t *problem, const struct dst_node_info *node
 	return true;
 }
 
-/* Returns true if a node was given up for good, and its disk has not returned. */
+/* Returns true if a node was abandoned, and its disk has not returned. */
 static bool advise_abandoned(json_t *problem, const struct dst_node_info *node)
 {
 	if (!node->abandoned || node->state == DST_NODE_STATE_REJECTED)
 		return false;
 	advise_replace(problem, node,
-		       "It was given up for good. If the others have room, you can remove it. Or replace it");
+		       "It was abandoned, and does not return. If the others have room, you can remove it. Or replace it");
 	return true;
 }
 
@@ -299,7 +299,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		return;
 	if (node->slow_sectors && node->silent_ms >= SILENT_MS) {
 		add_advice(problem, "Its disk may be trying a bad sector that no other copy has");
-		add_advice(problem, "DST waits. 'smartctl -l scterc,70,70 DISK' shortens each try");
+		add_advice(problem, "DST waits. 'smartctl -l scterc,50,50 DISK' shortens each try");
 		add_advice(problem, "Or stop the volume, and copy the disk with ddrescue");
 		return;
 	}

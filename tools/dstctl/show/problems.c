@@ -193,7 +193,7 @@ void advise_rescue(json_t *volume)
 	advise_dry_run(problem, volume);
 }
 
-/* Returns true if a node that holds data does not work, and was not given up for good. */
+/* Returns true if a node that holds data does not work, and was not abandoned. */
 static bool misses_holder(const json_t *nodes, bool needed)
 {
 	const json_t *node;

@@ -90,7 +90,7 @@ static void print_node(FILE *out, const json_t *volume, const json_t *node, int 
 		 witness && here ? "" : json_text(node, "state"),
 		 json_flag(node, "last_holder") ? ", last holder" :
 		 json_flag(node, "leaving") ? ", leaving" :
-		 json_flag(node, "abandoned") ? ", given up" : "");
+		 json_flag(node, "abandoned") ? ", abandoned" : "");
 	column = fprintf(out, "  %ju  %-*s", (uintmax_t)json_number(node, "index"), width,
 			 node_place(node));
 	for (i = 0; i < 2 && *parts[i]; i++) {
