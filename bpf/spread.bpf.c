@@ -239,9 +239,8 @@ static __always_inline enum rank rank_of(struct dstb_layout *layout, struct dstb
 	if (node->flags & DSTB_VIEW_LEAVING)
 		return UNFIT;
 	if (node->flags & DSTB_VIEW_WANTS_REPLACEMENT && !node->absent_ms)
-		return holds		? WANTS_REPLACEMENT :
-		       node->free_slots ? WANTS_REPLACEMENT_ROOM :
-					  UNFIT;
+		return holds ? WANTS_REPLACEMENT :
+		       node->free_slots ? WANTS_REPLACEMENT_ROOM : UNFIT;
 	if (holds && node->flags & DSTB_VIEW_IN_SYNC)
 		return healthy && used > share ? ABOVE_SHARE : SETTLED;
 	if (holds)

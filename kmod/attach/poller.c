@@ -248,7 +248,7 @@ void dstb_poller_stop(struct dstb_poller *poller)
 	dstb_client_kill(&poller->client);
 	for (w = poller->nodes; w < poller->nodes + poller->nr && w->ep; w++)
 		if (dstb_endpoint_is_remote(w->ep) && dstb_endpoint_busy(w->ep))
-		       dstb_endpoint_abort(w->ep, "stopped", false);
+			dstb_endpoint_abort(w->ep, "stopped", false);
 	for (w = poller->nodes; w < poller->nodes + poller->nr && w->ep; w++) {
 		disable_delayed_work_sync(&w->work);
 		dstb_endpoint_free(w->ep);

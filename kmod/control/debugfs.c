@@ -24,8 +24,8 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 		   queue->conn.broken, jiffies_to_msecs(jiffies - READ_ONCE(queue->conn.rx_stamp)));
 	seq_printf(m, "      round trip %llu ns, paced %u, limit of reads %u, of writes %u\n",
 		   READ_ONCE(queue->session->rtt_ns), READ_ONCE(queue->pace.nr),
-		   READ_ONCE(queue->pace.io_classes[DSTB_CLASS_READ].limit),
-		   READ_ONCE(queue->pace.io_classes[DSTB_CLASS_WRITE].limit));
+		   READ_ONCE(queue->pace.classes[DSTB_CLASS_READ].limit),
+		   READ_ONCE(queue->pace.classes[DSTB_CLASS_WRITE].limit));
 }
 
 static void show_volume(struct seq_file *m, struct dstb_volume *vol)

@@ -357,9 +357,9 @@ static bool remote_is_backed_up(const struct dstb_endpoint *ep)
 
 	guard(rcu)();
 	session = rcu_dereference(ep->session);
-	return session && !READ_ONCE(session->broken) &&
-	       !list_empty_careful(
-		       &ordered_queue(session)->pace.io_classes[DSTB_CLASS_ORDERED].waiting);
+	if (!session || READ_ONCE(session->broken))
+		return false;
+	return !list_empty_careful(&ordered_queue(session)->pace.classes[DSTB_CLASS_ORDERED].waiting);
 }
 
 static u64 remote_instance(const struct dstb_endpoint *ep)

@@ -67,7 +67,7 @@ void dstb_pace_admit(struct dstb_pace *pace, struct list_head *admitted)
 	u32 refused = 0;
 
 	while (refused < DSTB_CLASSES && pace->nr < pace->max_nr) {
-		refused = admit_one(pace, &pace->io_classes[pace->turn], admitted) ? 0 :
+		refused = admit_one(pace, &pace->classes[pace->turn], admitted) ? 0 :
 										     refused + 1;
 		pace->turn = (pace->turn + 1) % DSTB_CLASSES;
 	}
@@ -96,7 +96,7 @@ static u64 next_limit(const struct dstb_io_class *io_class, u64 took_ns, u64 rtt
  */
 bool dstb_pace_end(struct dstb_pace *pace, const struct dstb_leg *leg, u64 rtt_ns, u64 ping_ns)
 {
-	struct dstb_io_class *io_class = &pace->io_classes[dstb_io_class_of(leg->req)];
+	struct dstb_io_class *io_class = &pace->classes[dstb_io_class_of(leg->req)];
 	u64 took;
 
 	WRITE_ONCE(pace->nr, pace->nr - 1);
@@ -119,7 +119,7 @@ void dstb_pace_take_all(struct dstb_pace *pace, struct list_head *legs)
 	u32 i;
 
 	for (i = 0; i < DSTB_CLASSES; i++)
-		list_splice_tail_init(&pace->io_classes[i].waiting, legs);
+		list_splice_tail_init(&pace->classes[i].waiting, legs);
 }
 
 /* Prepares zeroed I/O classes, for a connection with these limits. */
@@ -131,7 +131,7 @@ void dstb_pace_init(struct dstb_pace *pace, u32 depth, u32 window, u32 max_reque
 	pace->max_limit = window - window / 32;
 	pace->erase_bytes = max_request;
 	for (i = 0; i < DSTB_CLASSES; i++) {
-		INIT_LIST_HEAD(&pace->io_classes[i].waiting);
-		start_class(pace, &pace->io_classes[i]);
+		INIT_LIST_HEAD(&pace->classes[i].waiting);
+		start_class(pace, &pace->classes[i]);
 	}
 }

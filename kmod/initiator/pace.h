@@ -36,7 +36,7 @@ struct dstb_io_class {
 
 /* The I/O classes of a connection. Its queue's wait_lock protects them. */
 struct dstb_pace {
-	struct dstb_io_class io_classes[DSTB_CLASSES];
+	struct dstb_io_class classes[DSTB_CLASSES];
 	u32 turn;			/* the I/O class that is asked first */
 	u32 nr; /* admitted legs of all I/O classes; also read without the lock */
 	u32 max_nr;			/* leaves tags for small commands */

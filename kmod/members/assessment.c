@@ -289,9 +289,9 @@ static void assess_asynchronous(struct dstb_node *node)
 
 	guard(spinlock_irq)(&node->set->lock);
 	away = assessment->verdict == DSTB_ASSESS_SLOW;
-	if (!dstb_assess_asynchronous(
-		    &assessment->history, away, rate == DSTB_DRAIN_FAULTY, passes,
-		    jiffies_to_msecs(jiffies - (assessment->assessed ?: jiffies)))) {
+	if (!dstb_assess_asynchronous(&assessment->history, away, rate == DSTB_DRAIN_FAULTY, passes,
+				      jiffies_to_msecs(jiffies -
+						       (assessment->assessed ?: jiffies)))) {
 		reset_history(node);
 		WRITE_ONCE(assessment->slows_writes, rate == DSTB_DRAIN_SLOW);
 		return;

@@ -33,11 +33,10 @@ static int drain(const struct dstb_move *m, unsigned long end)
 {
 	long left = max_t(long, end - jiffies, 0);
 
-	return is_locked(m) && wait_event_idle_timeout(
-				       *m->locks->wait,
-				       dstb_extent_lock_is_idle(m->locks, m->s->extent), left) ?
-		       0 :
-		       -EAGAIN;
+	return is_locked(m) &&
+	       wait_event_idle_timeout(*m->locks->wait,
+				       dstb_extent_lock_is_idle(m->locks, m->s->extent),
+				       left) ? 0 : -EAGAIN;
 }
 
 /* Writes to a single copy bypass the region lock. So a repair locks the extent exclusively. */

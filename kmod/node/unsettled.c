@@ -23,8 +23,8 @@ bool dstb_unsettled_add(const struct dstb_leg *leg)
 
 	xa_lock(regions);
 	/* Read it under the lock, so that no older bitmap epoch replaces a newer one. */
-	bitmap_epoch = xa_mk_value(
-		data_race(node->set->core->bitmap_epoch) >> DSTB_BITMAP_EPOCH_BITS & LONG_MAX);
+	bitmap_epoch = xa_mk_value(data_race(node->set->core->bitmap_epoch) >>
+				   DSTB_BITMAP_EPOCH_BITS & LONG_MAX);
 	for (key = key_of(node, leg->sector); key <= last && !err; key++)
 		err = xa_err(__xa_store(regions, key, bitmap_epoch, GFP_ATOMIC | __GFP_NOWARN));
 	xa_unlock(regions);

@@ -109,8 +109,9 @@ static void enter_region(struct dstb_io *io)
 	case DSTB_INTENT_WAITS:
 		break; /* dstb_parity_workers_resume() goes on */
 	default:
-		dstb_parity_workers_end(
-			io, blk_status_to_errno(dstb_nodes_write_error(io->path->set)), 0);
+		dstb_parity_workers_end(io,
+					blk_status_to_errno(dstb_nodes_write_error(io->path->set)),
+					0);
 	}
 }
 

@@ -21,10 +21,9 @@ static bool is_absent(const struct dstb_core *core, u32 i)
 static u64 quality(const struct dstb_core *core, const struct dstb_stale_copies *stale, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
-	u64 kind = !stale->copies[i].map		  ? EMPTY :
+	u64 kind = !stale->copies[i].map ? EMPTY :
 		   m->data_risk == DSTB_DATA_RISK_INVALID ? INVALID :
-		   m->marks & DSTB_MARK_INCONSISTENT	  ? UNFINISHED :
-							    WHOLE;
+		   m->marks & DSTB_MARK_INCONSISTENT ? UNFINISHED : WHOLE;
 
 	return m->link ? kind << 32 | (stale->copies[i].outdated ?: ~0U) : 0;
 }

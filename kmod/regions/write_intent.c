@@ -332,9 +332,9 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_loc
 	struct dstb_region *region;
 	bool quiet;
 
-	if (!wait_event_idle_timeout(
-		    wi->wait, dstb_extent_trylock_shared(&wi->locks, dstb_region_extent(wi, nr)),
-		    HZ))
+	if (!wait_event_idle_timeout(wi->wait,
+				     dstb_extent_trylock_shared(&wi->locks,
+								dstb_region_extent(wi, nr)), HZ))
 		return false;
 	spin_lock_irq(&bucket->lock);
 	/* The caller may write to the region, so a flush that has begun does not count for it. */

@@ -34,7 +34,7 @@ static u32 find_unmarked(const struct dstb_stale_copies *stale, u32 extent)
 	for (subextent = 0; subextent < fls(dstb_all_subextents(scan->geo)); subextent++)
 		if (!test_bit(dstb_subextent_address(scan->geo, extent, subextent) >> shift,
 			      scan->bits))
-			    subextents |= BIT(subextent);
+			subextents |= BIT(subextent);
 	return subextents;
 }
 

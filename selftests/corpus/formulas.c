@@ -94,7 +94,8 @@ static void add_sector(const struct dstb_geometry *geo, u64 sector)
 	add("sector of an address", dstb_sector_in(geo, address, shard));
 	add("entry of a lost shard", dstb_erasure(address, shard));
 	add("entry of a missed stripe", dstb_stripes_sector(geo, address));
-	add("entry of a missed stripe", dstb_stripes_address(geo, dstb_stripes_sector(geo, address), 7));
+	add("entry of a missed stripe",
+	    dstb_stripes_address(geo, dstb_stripes_sector(geo, address), 7));
 }
 
 /* Tries sizes from one block to more than the metadata has room for. */

@@ -18,8 +18,10 @@ struct dst_disk_stripes unpack_marks(const struct host *h, const u8 *marks)
 {
 	struct dst_disk_stripes table = {};
 
-	for_each_extent() for (u32 left = marks[e]; left; left &= left - 1) dstb_stripes_add(
-		&table, &h->core.map->geo, stripe_address(h, e), DST_DISK_ROW, __builtin_ctz(left));
+	for_each_extent()
+		for (u32 left = marks[e]; left; left &= left - 1)
+			dstb_stripes_add(&table, &h->core.map->geo, stripe_address(h, e),
+					 DST_DISK_ROW, __builtin_ctz(left));
 	return table;
 }
 

@@ -127,7 +127,7 @@ static void note_writes(struct row *s)
 	s->spread |= is_undecided(s, present_disks());
 	for_each_row(other)
 		if (address_of(other) / CHUNK == address_of(s) / CHUNK)
-		     other->written_at = now();
+			other->written_at = now();
 }
 
 static void note_absence(struct row *s)
@@ -397,7 +397,7 @@ bool shards_await_repair(void)
 
 	for_each_row(s)
 		if (s->repair_by)
-		     return true;
+			return true;
 	return false;
 }
 

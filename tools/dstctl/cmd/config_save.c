@@ -285,7 +285,7 @@ static size_t warn_dropped(const json_t *all, const json_t *before, const char *
 		for (j = 0; j < json_array_size(array); j++) {
 			name = json_text(json_array_get(array, j), "name");
 			if (has_entry(json_object_get(all, kinds[i][0]), json_array_get(array, j)))
-				      continue;
+				continue;
 			warn("warning: %s %s is not running and is left out of %s. Old file: %s",
 			     kinds[i][1], name, path, kept);
 			nr++;

@@ -61,7 +61,8 @@ static void add_absence(json_t *entry, const struct machine *m)
 	else if (!m->result)
 		add_problem(problems, "machine-no-status", "see 'dstctl status' there");
 	else
-		add_problem(problems, "machine-no-pool", "it has no pool. If it is no longer used, run %s",
+		add_problem(problems, "machine-no-pool",
+			    "it has no pool. If it is no longer used, run %s",
 			    textf("'dstctl machine forget %s'", m->name));
 }
 

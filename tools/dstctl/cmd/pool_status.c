@@ -80,12 +80,11 @@ static json_t *add_idle(const struct context *ctx, json_t *problems, const json_
 				   dstb_disk_newer_text(&disk_start->super, &newer),
 				   advice_for(DST_ADVICE_NEWER, ""));
 	else if (!disk_start || !disk_start->is_node)
-		return add_problem(
-			problems, "copy-unreadable", "the copy %s %s. %s", name,
-			!disk_start	     ? "does not answer" :
-			disk_start->readable ? "has no valid superblock" :
-					       "can't be read",
-			"See the kernel's log, and the status on the volume's other machines");
+		return add_problem(problems, "copy-unreadable", "the copy %s %s. %s", name,
+				   !disk_start ? "does not answer" :
+				   disk_start->readable ? "has no valid superblock" :
+				   "can't be read",
+				   "See the kernel's log, and the status on the volume's other machines");
 	else if (runs_here(&disk_start->super))
 		problem = add_problem(problems, "not-running",
 				      "its copy %s is in the pool, but it does not run. To start it",

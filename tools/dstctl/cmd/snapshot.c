@@ -236,7 +236,7 @@ int snapshot_diff(struct context *ctx)
 		    json_is(old, "uuid", json_text(new, "uuid")))
 			return diff_on(ctx, m, old, new);
 	if (old)
-		warn("warning: no machine can compare these snapshots, so all data is listed as changed");
+		warn("warning: no machine can compare the snapshots, so all is listed as changed");
 	for (m = cluster.all; !ready_on(m, new); m++)
 		;
 	return diff_on(ctx, m, NULL, new);

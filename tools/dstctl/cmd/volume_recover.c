@@ -150,7 +150,8 @@ static int not_recovered(const struct context *ctx, int err)
 	if (snapshot)
 		return refuse_with(-err, "%s. %s", why, snapshot);
 	if (err == -EHOSTDOWN)
-		return refuse_with(-err, "%s. Repair that node. To recover without it, list only the other nodes",
+		return refuse_with(-err,
+				   "%s. Repair that node. To recover without it, list only the other nodes",
 				   why);
 	if (err == -EAGAIN && !option(ctx, "force-quorum"))
 		return refuse_with(-err, "%s. Make sure that the old primary is off, and add %s",
