@@ -82,7 +82,7 @@ static u8 unreached(const struct host *h)
 }
 
 /* With too few shards in sync, the row can't spare any holder that a rescue has left. */
-static u8 last_holders(const struct host *h)
+static u8 needed_outdated(const struct host *h)
 {
 	if (h->extent != ROW || are_enough(entry_of(h, ROW), IN_SYNC(h)))
 		return 0;
@@ -94,7 +94,7 @@ static u8 awaited_holders(const struct host *h)
 {
 	u8 set = holders(h, h->extent) & (WRITTEN(h) | MARKED(h, RECORDED));
 
-	return (set | last_holders(h)) & unreached(h) ?:
+	return (set | needed_outdated(h)) & unreached(h) ?:
 	       h->stripes.awaited ? set & lacking_marks(h, h->extent) : 0;
 }
 
@@ -104,7 +104,7 @@ static bool must_yield(const struct host *h, u8 set)
 	for_each_member(h)
 		if (set & ~READY(h) & BIT(i) && dstb_core_is_needed(&h->core, i))
 			return true;
-	return set & last_holders(h) & ~WRITTEN(h) || !dstb_core_has_quorum(&h->core);
+	return set & needed_outdated(h) & ~WRITTEN(h) || !dstb_core_has_quorum(&h->core);
 }
 
 /* The module sets the two bits one after the other. */
