@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Prints what the module's own code computes for the disks and for keys, for the script
+ * Prints what DST's own code computes for the disks, the wire and keys, for the script
  * "interfaces". No disk stores where its bitmap is, so each release must compute the same place.
  *
  * A line has a digest of one quantity for many volumes. The labels and the inputs must never
@@ -8,9 +8,13 @@
  */
 #include <stdio.h>
 
+#define __printf(string, first)
+
 #include "format/proof.h"
 #include "format/superblock.h"
+#include "format/wire.h"
 #include "recovery/missed_stripes.h"
+#include "show/rollback.h"
 
 #define COUNT(array)	(sizeof(array) / sizeof(*(array)))
 #define NR_SUMS		1024	/* far more than there are labels */
@@ -228,6 +232,126 @@ static void print_encodings(void)
 	print_sums("disks");
 }
 
+static void fill_node(struct dst_disk_node *node, u32 i, u16 flags)
+{
+	*node = (struct dst_disk_node) {
+		.uuid = { i + 1 }, .size = cpu_to_le64(1ULL << 40), .flags = cpu_to_le16(flags),
+		.weight = cpu_to_le32(i ? 1000000 : 1), .zone = cpu_to_le32(~i),
+		.outdated = cpu_to_le32(20 + i), .number = cpu_to_le16(255 - i),
+		.votes = cpu_to_le16(30 + i), .votes_before = cpu_to_le16(40 + i),
+		.machine = cpu_to_le16(256 - i), .rank = cpu_to_le16(i == 1 ? 255 : 0),
+		.gen = { cpu_to_le64(1), cpu_to_le64(50 + i) }, .bitmap_seq = cpu_to_le64(60 + i),
+		.location = { DST_DISK_MPTCP, DST_DISK_KEYED | DST_DISK_RESOLVE, cpu_to_le16(65535),
+			      { 10, 1 }, "host", "export" },
+	};
+}
+
+/* Uses what the disks of the corpus don't: rare flags and fields, and the largest values. */
+static void fill_super(struct dst_disk_super *disk)
+{
+	*disk = (struct dst_disk_super) {
+		.version = cpu_to_le32(DST_DISK_VERSION), .volume = { 9 }, .node = { 1 },
+		.bytes = cpu_to_le32(dstb_disk_bytes(3, 0)), .name = "azAZ09_.-", .policy = "p",
+		.nr_params = cpu_to_le32(1), .params = { { "a", cpu_to_le64(~0ULL) } },
+		.nr_nodes = cpu_to_le32(3), .nr_before = cpu_to_le32(4),
+		.votes_gone = cpu_to_le32(5), .next_number = cpu_to_le64(6),
+		.promised = cpu_to_le64(9), .gen = { cpu_to_le64(8), cpu_to_le64(7) },
+		.later = { cpu_to_le64(10), cpu_to_le64(11) },
+		.forks = { { cpu_to_le64(4), { cpu_to_le64(3), cpu_to_le64(2) } } },
+		.flags = cpu_to_le32(DST_DISK_CLEAN | DST_DISK_QUIESCED),
+		.mode = cpu_to_le32(DST_DISK_SHARED | DST_DISK_MOVING),
+		.failover_ms = cpu_to_le32(DST_DISK_MAX_FAILOVER),
+		.primary = { .node = cpu_to_le64(12), .successor = cpu_to_le32(13), .host = "h" },
+		.scrub = { cpu_to_le64(14), cpu_to_le64(15), cpu_to_le64(16), cpu_to_le64(17),
+			   cpu_to_le64(18) },
+		.settings = { [DST_SET_IO_TIMEOUT_MS] = cpu_to_le64(3600000),
+			      [DST_SET_GRACE_MS] = cpu_to_le64(3600000) },
+		.block_size = cpu_to_le32(4096), .copies = cpu_to_le32(2),
+		.capacity = cpu_to_le64(4096), .region_shift = cpu_to_le32(11),
+		.data_offset = cpu_to_le32(DST_DISK_META_SECTORS),
+		.map = { .gen = { cpu_to_le64(2), cpu_to_le64(3) }, .nr_extents = cpu_to_le32(2),
+			 .crc = cpu_to_le32(19), .side = cpu_to_le32(1), .width = cpu_to_le32(3),
+			 .extent_shift = cpu_to_le32(11), .columns = cpu_to_le32(1),
+			 .min_copies = cpu_to_le32(1) },
+	};
+	memcpy(disk->magic, DST_DISK_MAGIC, sizeof(disk->magic));
+	fill_node(&disk->nodes[0], 0, DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_LEAVING);
+	fill_node(&disk->nodes[1], 1, DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED |
+				      DST_DISK_NODE_BLANK | DST_DISK_NODE_UNWRITABLE);
+	fill_node(&disk->nodes[2], 2, DST_DISK_NODE_WITNESS);
+}
+
+static void print_superblock(void)
+{
+	static u64 buf[DST_DISK_SUPER_SECTORS << 6];
+	struct dst_disk_super *disk = (void *)buf;
+	static struct dstb_super super;
+	u32 bytes;
+
+	fill_super(disk);
+	dstb_disk_set_sequence(disk, 70);
+	printf("disks: a rare superblock: %s\n",
+	       dstb_disk_decode(disk, sizeof(buf), &super) ?: "valid");
+	bytes = dstb_disk_encode(&super, disk);
+	disk->writer = 0;
+	dstb_disk_set_sequence(disk, le64_to_cpu(disk->sequence));
+	add_bytes("that superblock, written again", disk, bytes);
+	add("number of a release", DSTB_RELEASE(1, 2));
+	add("mark of a rollback", ROLLBACK_WRITES);
+	add("mark of a rollback", (u64)ROLLBACK_MAX_SERIAL << ROLLBACK_SERIAL_SHIFT);
+	add("snapshot before a rollback", rollback_before_id(0x12345ULL << 33));
+	print_sums("disks");
+}
+
+/* A line for each flag, so that a later release may accept more. */
+static void print_flags(u8 op)
+{
+	static const struct dstb_wire_limits limits = {
+		.size = 4096, .depth = 1, .max_request = 4096, .max_discard = 4096,
+		.max_write_zeroes = 4096, .block_size = 512,
+	};
+	struct dstb_wire_msg msg = { .op = op };
+	struct dst_wire_hdr hdr;
+	u32 bit;
+
+	for (bit = 0; bit < 16; bit++) {
+		for (msg.length = 0; msg.length <= 512; msg.length += 512) {
+			msg.flags = 1 << bit;
+			if (msg.flags == DST_WIRE_F_BARRIER)
+				msg.flags |= DST_WIRE_F_ORDERED;
+			dstb_wire_encode(&hdr, &msg);
+			if (!dstb_wire_decode(&hdr, &msg) &&
+			    !dstb_wire_check_command(&msg, &limits))
+				printf("wire: command %u takes the flags %#x\n", op, msg.flags);
+		}
+	}
+}
+
+static void print_wire(void)
+{
+	const struct dstb_wire_msg msg = {
+		.op = 1, .flags = 2, .tag = 3, .status = 4, .sector = 5, .length = 6,
+		.payload_crc = 7, .epoch = 8,
+	};
+	struct dst_wire_hdr hdr;
+	u32 n;
+
+	dstb_wire_encode(&hdr, &msg);
+	add_bytes("header", &hdr, sizeof(hdr));
+	add("digest of data", dstb_wire_crc(dstb_wire_crc(0, "01234", 5), "56789", 5));
+	for (n = 0; n <= 16384; n += 512)
+		add("share of the window", dstb_wire_window(n));
+	print_sums("wire");
+	for (n = 0; n < 256; n++)
+		if (dstb_wire_errno(n) != -ECONNREFUSED)
+			printf("wire: status %u is errno %d\n", n, -dstb_wire_errno(n));
+	for (n = 0; n < 32; n++) {
+		print_flags(n);
+		if (DSTB_WIRE_FEATURES & 1U << n)
+			printf("wire: has the feature %#x\n", 1U << n);
+	}
+}
+
 static void print_keys(void)
 {
 	u8 bytes[DST_WIRE_SECRET], nonce[DST_WIRE_SECRET], psk[DST_WIRE_SECRET];
@@ -262,6 +386,8 @@ int main(void)
 	print_geometries();
 	print_choices();
 	print_encodings();
+	print_superblock();
+	print_wire();
 	print_keys();
 	return 0;
 }
