@@ -152,7 +152,7 @@ void repair_pass(void)
 	was_stuck = true;
 }
 
-/* Requests of standbys wait while only servers have copies: docs/user/failover.md. */
+/* A primary needs an export of its own module. Without one, the requests of standbys wait. */
 void repair_sharing(void)
 {
 	unsigned int disk = 0, tries;
