@@ -177,8 +177,8 @@ static bool size_options(const struct context *ctx, struct dst_volume_opts *opts
 	    !option_size(ctx, "max-size", &opts->max_size) ||
 	    !option_size(ctx, "block-size", &block))
 		return false;
-	if (block && (block < 512 || block > 65536 || block & (block - 1))) {
-		usage_error(ctx, "--block-size: '%s' is not a power of two from 512 to 64k",
+	if (block && (block < 512 || block > 4096 || block & (block - 1))) {
+		usage_error(ctx, "--block-size: '%s' is not a power of two from 512 to 4k",
 			    option(ctx, "block-size"));
 		return false;
 	}
