@@ -27,7 +27,7 @@ follow() {
 		esac
 		for machine in $machines; do
 			# The pages expect this key, and their machines here have no ssh.
-			[[ $line != *key[:=]storage* ]] || on "$machine" 'printf %064d 7 | install -D -m 600 /dev/stdin /etc/dst/keys/storage; dstctl key load'
+			[[ $line != *key[:=]storage* ]] || on "$machine" 'printf %064d 7 | install -D -m 600 /dev/fd/0 /etc/dst/keys/storage; dstctl key load'
 			echo "# [$SECONDS s] $machine# ${line#* }"
 			on "$machine" "${line#* }"
 		done
