@@ -7,6 +7,7 @@
 #	# COMMAND		runs in the network namespace $ns, or in the test's own
 #	alpha# COMMAND		runs with "on_machine alpha COMMAND". The test defines that function.
 #	both# COMMAND		runs on alpha and beta, and "all#" also on gamma
+# After a backslash it goes on in one more line.
 # The indented lines below it are its output, up to the next prompt or the next line of text. Each must be a part of what the
 # command prints on each machine, in any order. Numbers, the widths of columns, and IDs as in data-3f09f654 may differ.
 # "..." stands for lines left out.
@@ -18,6 +19,7 @@ _prompt='^([a-z]*)# +(.*)'
 section() {
 	mapfile -t _quoted < <(awk -v title="$1" '
 		sub(/^#+ /, "") { here = $0 == title; next }
+		here && /\\$/ && getline rest { $0 = substr($0, 1, length($0) - 1) rest }
 		here && NF { print sub(/^    +/, "") ? $0 : "" }' "$BATS_TEST_DIRNAME/../build/$page")
 	_section=$1 _line=0
 }

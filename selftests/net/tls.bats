@@ -7,13 +7,15 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/machines
 load ../lib/protocol
+load ../lib/guide
 
-# service HOST: starts tlshd on that host. Its certificate is the file HOST.pem, which it reads for each handshake.
+# service HOST: starts tlshd on that host. Unless there is a file HOST.conf, its certificate is the file HOST.pem, which it reads
+# for each handshake.
 service() {
 	requires command tlshd
 	modprobe -a nvme-keyring tls
 	local folder=$BATS_TEST_TMPDIR side enter=()
-	for side in client server; do
+	[ -e "$folder/$1.conf" ] || for side in client server; do
 		printf '%s\n' "[authenticate.$side]" "x509.truststore=$folder/ca.pem" "x509.certificate=$folder/$1.pem" "x509.private_key=$folder/key"
 	done > "$folder/$1.conf"
 	[ "$1" = init ] || enter=(nsenter --net="/run/netns/$1")
@@ -247,6 +249,36 @@ switches_tls() {
 	equal "handshakes of one peer" "$(< "$BATS_TEST_TMPDIR/stalled")" 8
 	unexport e
 	wait "$background"
+}
+
+# code_of_step N: prints the code in that step of the guide to certificates
+code_of_step() { sed -n "/^## With certificates/,\$ { /^$1\. /,/^$(($1 + 1))\. / s/^       //p }" "$BATS_TEST_DIRNAME/../build/$page"; }
+on_machine() {
+	local -A host=([alpha]=init [beta]=far)
+	local command=${2/192.0.2.2/$far}
+	in_ns "${host[$1]}" sh -c "${command/sdb/$1}"
+}
+
+@test "the guide makes certificates, and a mirror that uses them" {
+	local page=howto-tls.md pair
+	policies mirror
+	far
+	cd "$BATS_TEST_TMPDIR"
+	code_of_step 1 | sh -e
+	for pair in alpha:init beta:far; do
+		disk "${pair%:*}" 8 > /dev/null
+		code_of_step 2 | sed "s|/etc/dst|$PWD/${pair%:*}|; s/ alpha/ ${pair%:*}/" | sh -e
+		code_of_step 3 | sed "s|/etc/dst|$PWD/${pair%:*}|" > "${pair#*:}.conf"
+		service "${pair#*:}"
+	done
+	section "With certificates"
+	step
+	defer unexport backup
+	step
+	defer dstctl volume stop data
+	encrypted init
+	verified /dev/dst/data 1 4
+	dstctl status data
 }
 
 @test "dst-serve speaks TLS with the module: keys, certificates, and a reload that takes a key away" {
