@@ -171,6 +171,8 @@ def word_attribute(word):
         return attribute(volume[word], b"")
     if word == "zoned":
         return attribute(volume["node"], attribute(node["index"], bytes(4)) + attribute(node["zone"], struct.pack("<I", 1)))
+    if word.startswith("export:"):
+        return attribute(volume["node"], attribute(node["export"], word.removeprefix("export:").encode() + b"\0"))
     if word.isalpha():
         return attribute(volume["policy"], word.encode() + b"\0") + attribute(volume["overwrite"], b"")
     return attribute(volume["node"], b"".join(attribute(node["path"], b"/dev/sim%d\0" % n) if n >= 13 else
@@ -186,7 +188,7 @@ def opening():
     """What needs the fixture as it was made, and the largest trial. That is too slow for the corpus."""
     trial, node = SETS["trial"], SETS["trial-node"]
     disk = attribute(trial["node"], attribute(node["size"], struct.pack("<Q", 1 << 62)))
-    return (story("quiesce, resume, demote force, promote", b"v") +
+    return (story("quiesce, resume, demote force, promote", b"v") + story("attach export:g", b"s") +
             step(NUMBERS["policy-try"], PATIENT, attribute(trial["policy"], b"mirror\0") + 2 * disk))
 
 
