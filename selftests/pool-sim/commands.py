@@ -250,7 +250,7 @@ def change_role(dice, volume):
 def evacuate(dice, volume):
     def effect():
         for each in moved:
-            new = [m for m in machines if m not in each.roles and each.copy_on(m)]
+            new = [m for m in others if m not in each.roles and each.copy_on(m)]
             demand(len(new) == 1, f"{each} has left {old} for {new}")
             each.roles[new[0]] = each.roles.pop(old)
 
