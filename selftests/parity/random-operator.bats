@@ -67,6 +67,7 @@ step() {
 # walk K M NODES SEED
 walk() {
 	local shards=$(($1 + $2)) last=$(($3 - 1)) all=() extent column i
+	warning_allow 'is down until the node is resumed'
 	RANDOM=$4
 	mib=10 size=$((2 * $1))M coded "$1" "$2" "$3" --param heal=20 --no-wait --grace 1
 	for extent in 0 1; do
