@@ -7,8 +7,8 @@
 #	# COMMAND		runs in the network namespace $ns, or in the test's own
 #	alpha# COMMAND		runs with "on_machine alpha COMMAND". The test defines that function.
 #	both# COMMAND		runs on alpha and beta, and "all#" also on gamma
-# After a backslash it goes on in one more line.
-# The indented lines below it are its output, up to the next prompt or the next line of text. Each must be a part of what the
+# A command that ends with a backslash continues in one more line.
+# The indented lines below a command are its output, up to the next prompt or the next line of text. Each must be a part of what the
 # command prints on each machine, in any order. Numbers, the widths of columns, and IDs as in data-3f09f654 may differ.
 # "..." stands for lines left out.
 # shellcheck disable=SC2154 # page
