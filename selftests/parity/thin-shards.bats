@@ -30,6 +30,8 @@ overwrites() { for _ in 1 2 3; do put "$new" /dev/dst/v 4; done && got "$new" /d
 	overwrites
 	got "$old" /dev/dst/v
 	blkdiscard -f -l 4M /dev/dst/v
+	# The disks get the discard after the volume has acknowledged it.
+	sleep 1
 	writes $((18 << 20))
 	gets_healthy 400
 	got "$new" /dev/dst/v 4
