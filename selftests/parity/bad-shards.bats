@@ -8,7 +8,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/parity
 
-export BATS_TEST_TIMEOUT=3000
+export BATS_TEST_TIMEOUT=12000
 
 @test "reads and writes rebuild bad sectors of different shards, and repair them" {
 	coded 2 1 3
@@ -211,8 +211,9 @@ lose() {
 	spoil_shard 8 0 bad
 	spoil_shard 64 1 bad
 	for n in 0 1 2; do sim $n retry 30000 && defer sim $n mend 0; done
-	soon 600 no_wrong "$old"
-	gets_healthy 1500
+	# Each read of a bad sector takes 30 s, and their number depends on the timing. This step has taken 200 to 1600 s.
+	soon 7200 no_wrong "$old"
+	gets_healthy 3600
 	got "$old" /dev/dst/v
 }
 
