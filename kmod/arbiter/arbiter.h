@@ -30,6 +30,7 @@
 
 #define DSTB_TARGET_CONNS	64U		/* connections per session */
 #define DSTB_READER_CONNS	8U		/* the same, for a peer that may only read */
+#define DSTB_FORWARD_CONNS	2U		/* the same, for the role FORWARD */
 #define DSTB_TARGET_DEPTH	512U		/* most commands per connection */
 /* A connection may always have so many bytes of data. More come from a budget for all of them. */
 #define DSTB_TARGET_OWN		(4U << 20)

@@ -54,7 +54,9 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 	u32 request = min(le32_to_cpu(hello->max_request), DST_WIRE_MAX_REQUEST);
 	/* A peer that may only read must not use up the memory of the writers. */
 	bool reads_only = grant->right == DST_RIGHT_READ;
-	u32 window = reads_only ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
+	/* The target reserves memory for all windows of a standby, so these are small. */
+	bool forwards = grant->held.role == DST_WIRE_FORWARD;
+	u32 window = reads_only || forwards ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
 	struct dstb_wire_limits *lim = &grant->limits;
 
 	*lim = *device;
@@ -67,6 +69,8 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 	grant->nr_conns = min_t(u32, le16_to_cpu(hello->nr_conns), max_conns);
 	if (reads_only)
 		grant->nr_conns = min(grant->nr_conns, DSTB_READER_CONNS);
+	if (forwards)
+		grant->nr_conns = min(grant->nr_conns, DSTB_FORWARD_CONNS);
 }
 
 /* Fills in a WELCOME. The target adds the instance, and the other properties of its device. */

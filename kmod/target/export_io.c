@@ -524,9 +524,9 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 
 /*
  * Allocates tc->depth commands. The first connection of a session also gets a reserve of
- * @max_request bytes. Call dstb_export_io_exit() even on error.
+ * @reserve_bytes. Call dstb_export_io_exit() even on error.
  */
-int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
+int dstb_export_io_init(struct dstb_tconn *tc, u32 reserve_bytes)
 {
 	/* The initiator can try again later, so don't invoke the OOM killer. */
 	const gfp_t gfp = GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN;
@@ -545,7 +545,7 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
 	if (!tc->hdrs)
 		return -ENOMEM;
 	if (!tc->login.hello.conn) {
-		tc->reserve = dstb_reserve_alloc(max_request, gfp);
+		tc->reserve = dstb_reserve_alloc(reserve_bytes, gfp);
 		if (!tc->reserve)
 			return -ENOMEM;
 	}

@@ -14,7 +14,8 @@
  * turn. The reserve is never lent to a socket, so its pages are free again when the socket has
  * taken the reply. Their command waits only for its own data, for the disk, and for earlier
  * commands, which have their pages. It depends on no other session. So a peer can stall only
- * itself, and stacked exports do not wait for each other.
+ * itself, and stacked exports do not wait for each other. The reserve of a standby's session has
+ * pages for all its windows, so its connections never wait for their turn.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -197,7 +198,7 @@ void dstb_reserve_free(struct dstb_reserve *reserve)
 	kfree(reserve);
 }
 
-/* Returns a reserve for requests of up to @bytes, or NULL. May sleep. */
+/* Returns a reserve with pages for @bytes, or NULL. May sleep. */
 struct dstb_reserve *dstb_reserve_alloc(u32 bytes, gfp_t gfp)
 {
 	struct dstb_reserve *reserve = kzalloc(sizeof(*reserve), gfp);

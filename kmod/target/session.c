@@ -261,8 +261,23 @@ static void report_no_memory(struct dstb_tconn *tc)
 }
 
 /*
+ * Returns the size of the reserve of a session, in bytes. The write of a standby must never wait in
+ * the socket for pages: the standby may die, and a later write of another machine would overtake
+ * that write. So a standby gets pages for all commands that it may send.
+ */
+static u32 reserve_bytes(const struct dstb_tsession *sess)
+{
+	const struct dstb_grant *grant = &sess->grant;
+	u32 padding = grant->limits.depth * (PAGE_SIZE - DST_WIRE_UNIT);
+
+	if (!sess->forward)
+		return grant->limits.max_request;
+	return grant->nr_conns * (grant->window + padding);
+}
+
+/*
  * Answers a HELLO or parks the connection, and returns 0. If an acceptable connection has no
- * commands yet, returns its largest request instead. The caller allocates them, and calls again.
+ * commands yet, returns reserve_bytes() instead. The caller allocates them, and calls again.
  */
 static u32 hello_locked(struct dstb_tconn *tc)
 {
@@ -270,7 +285,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 	struct dstb_tsession *sess;
 	struct dstb_arbiter *arb;
 	struct dstb_grant *grant;
-	u32 status, max_request = 0;
+	u32 status, reserve = 0;
 
 	status = dstb_login_decide(&tc->listener->port, &tc->login, &arb, &grant, tc->ctl->text);
 	if (status == DSTB_SESSION_REQUEST_WAIT)
@@ -287,7 +302,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		fill_welcome(tc, sess);
 		dstb_tconn_answer(tc, DST_WIRE_OK);
 	} else if (!tc->cmds) {
-		max_request = sess->grant.limits.max_request;
+		reserve = reserve_bytes(sess);
 		tc->depth = sess->grant.limits.depth;
 	} else {
 		dstb_conn_rebind(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
@@ -296,7 +311,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 	}
 	if (!grant)
 		kfree(sess);
-	return max_request;
+	return reserve;
 }
 
 /*
@@ -305,7 +320,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
  */
 void dstb_tsession_hello(struct dstb_tconn *tc)
 {
-	u32 max_request;
+	u32 reserve;
 
 	mutex_lock(&hello_lock);
 again:
@@ -314,11 +329,11 @@ again:
 	if (READ_ONCE(tc->conn.broken) || tc->answered)
 		goto unlock;
 	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
-	max_request = hello_locked(tc);
-	if (max_request) {
+	reserve = hello_locked(tc);
+	if (reserve) {
 		/* The allocation may be slow. A queued request keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
-		if (!dstb_export_io_init(tc, max_request))
+		if (!dstb_export_io_init(tc, reserve))
 			goto again;
 		mutex_lock(&dstb_target_lock);
 		report_no_memory(tc);

@@ -224,7 +224,7 @@ void dstb_export_io_fragment(struct dstb_tconn *tc);
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
 void dstb_export_io_received(struct dstb_tconn *tc);
 void dstb_export_io_stop(struct dstb_tconn *tc);
-int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request);
+int dstb_export_io_init(struct dstb_tconn *tc, u32 reserve_bytes);
 void dstb_export_io_exit(struct dstb_tconn *tc);
 
 /* exports.c */

@@ -17,7 +17,7 @@ forward = dict(role=FORWARD, client=bytes.fromhex('${uuid//-/}'))
 $2"
 }
 shared() {
-	cluster --shared
+	cluster --shared "$@"
 	uuid=$(ns=a volume_field v uuid)
 }
 
@@ -53,6 +53,37 @@ conn.is_closed()" >> "$out"
 	retry 30 writes_on a
 	ns=b in_sync v
 	equal data "$(dd if="$(device a)" bs=4k count=1 iflag=direct status=none | tr -s AB)" A
+}
+
+@test "a primary without free memory does not let the write of a dead standby overwrite a later write" {
+	warning_allow 'is shared|is down until the node is resumed'
+	local out=$BATS_TEST_TMPDIR/out no_pages=/sys/kernel/debug/dst/target_no_pages writer
+	shared --param min_copies=2
+	dd if=/dev/zero of="$(device a)" bs=1M count=4 oflag=direct status=none
+	defer eval "echo 0 > $no_pages"
+	echo 1 > $no_pages
+	on a node suspend v 1
+	: > "$out"
+	# While writes wait for the copy, the standby sends 4 MiB on each connection. The last write of each goes to the first block.
+	background at_export a "
+first = t.open(**forward, nr_conns=8, window=64 << 20, max_request=1 << 20, depth=128)
+conns = [first] + [t.join(first, conn=n).welcomed() for n in range(1, first.welcome.nr_conns)]
+for conn in conns:
+    for tag in range(1, 4):
+        conn.submit(WRITE, b'S' * (1 << 20), tag=tag, sector=tag << 11)
+    conn.submit(WRITE, b'S' * (1 << 20))
+time.sleep(0.5)
+print('dead')
+time.sleep(5)" >> "$out"
+	retry 5 grep -q dead "$out"
+	background eval "echo later | dd of=$(device a) bs=4k conv=sync,nocreat oflag=direct status=none"
+	writer=$background
+	sleep 0.5
+	on a node resume v 1
+	wait "$writer"
+	sleep 6
+	equal "first block" "$(dd if="$(device a)" bs=4k count=1 iflag=direct status=none | tr -d '\0' | tr -s S)" later
+	equal "next block" "$(dd if="$(device a)" bs=4k skip=1 count=1 iflag=direct status=none | tr -s S)" S
 }
 
 # Protocol: T44
