@@ -163,4 +163,9 @@ const struct command *guess_command(const struct command *commands, const char *
 /* Returns the option to suggest for an unknown name, or NULL. */
 const char *guess_option(const struct option_def *list, const char *name);
 
+/* system_uuid.c */
+bool config_is_foreign(void);
+int check_system_uuid(void);
+int claim_config(void);
+
 #endif /* DSTCTL_CLI_H */

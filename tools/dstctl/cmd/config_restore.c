@@ -426,7 +426,10 @@ static int restore(struct context *ctx, bool catches_up)
 
 int config_restore(struct context *ctx)
 {
-	int status = restore(ctx, !ctx->nargs && path_exists(POOL_FILE));
+	int status;
 
+	if ((!ctx->nargs || !strcmp(ctx->args[0], CONFIG_FILE)) && claim_config())
+		return EXIT_REFUSED;
+	status = restore(ctx, !ctx->nargs && path_exists(POOL_FILE));
 	return status == -EAGAIN ? restore(ctx, false) : status;
 }

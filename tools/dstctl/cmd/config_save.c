@@ -481,9 +481,12 @@ int volume_save(struct context *ctx)
 int config_save(struct context *ctx)
 {
 	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
-	json_t *all = collect(ctx);
+	json_t *all;
 	int status;
 
+	if (!strcmp(path, CONFIG_FILE) && claim_config())
+		return EXIT_REFUSED;
+	all = collect(ctx);
 	if (!all)
 		return refused(ctx);
 	if (!strcmp(path, "-"))

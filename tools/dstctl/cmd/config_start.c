@@ -284,9 +284,10 @@ static void drop_copies(const json_t *nodes, struct scan *scan)
 static int advise_manual_start(const struct context *ctx, struct saved *item, const char *verb)
 {
 	free(item->why);
-	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume %s %s'. %s",
+	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume %s %s'. %s. %s",
 		     error_text(ctx), verb, item->name,
-		     "Otherwise run 'dstctl config save'") < 0)
+		     "Never do that on a clone: see 'Cloned machines' in 'man dstctl'",
+		     "To leave the volume to another machine, run 'dstctl config save'") < 0)
 		item->why = NULL;
 	return -1;
 }

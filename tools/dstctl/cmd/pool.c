@@ -56,7 +56,7 @@ int pool_create(struct context *ctx)
 
 	if (!option_number(ctx, "overcommit", 1, 1000, &overcommit))
 		return EXIT_USAGE;
-	if (pool_lock())
+	if (pool_lock() || claim_config())
 		return EXIT_REFUSED;
 	if (!pool_load(&pool) && pool.config)
 		return refuse("%s%s", pool.error, pool_check_config(&pool) ? "" :

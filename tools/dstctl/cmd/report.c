@@ -99,6 +99,8 @@ static json_t *not_running(const char *name, const json_t *saved)
 	problem = add_problem(json_object_get(volume, "problems"), "not-running",
 			      "it is in %s, but does not run%s. %s", CONFIG_FILE,
 			      module_is_loaded() ? "" : ", and the module dstblk is not loaded",
+			      config_is_foreign() ?
+			      "The system UUID has changed. For details" :
 			      "If you stopped it on purpose, run 'dstctl config save'. Otherwise");
 	add_command(problem, "dstctl config restore");
 	return volume;

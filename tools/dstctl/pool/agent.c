@@ -147,6 +147,8 @@ int pool_serve(struct context *ctx)
 	size_t count = kept_count();
 	const json_t *request;
 
+	if (check_system_uuid())
+		return EXIT_REFUSED;
 	setenv(STEP_VARIABLE, "1", 1);
 	send_hello();
 	while (poll(&input, 1, SILENCE_MS) > 0 && lines_read(&lines)) {

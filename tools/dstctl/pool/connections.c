@@ -253,6 +253,8 @@ static int add_this_machine(struct cluster *cluster)
 {
 	struct utsname host;
 
+	if (check_system_uuid())
+		return EXIT_REFUSED;
 	uname(&host);
 	cluster->names = kept(json_object());
 	cluster->failures = kept(json_object());

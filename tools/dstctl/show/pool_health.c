@@ -34,7 +34,10 @@ static bool add_fault(const json_t *pool, json_t *problems)
 					"Add a blank disk, and then resume the failed nodes"),
 			    ADD_DISK);
 	else if (!json_flag(pool, "active"))
-		add_command(add_problem(problems, "pool-inactive", "it is not active. To start it"),
+		add_command(add_problem(problems, "pool-inactive", "it is not active. %s",
+					config_is_foreign() ?
+					"The system UUID has changed. For details" :
+					"To start it"),
 			    "dstctl config restore");
 	return json_array_size(problems);
 }
