@@ -10,6 +10,7 @@
 
 #define POLL_SECONDS	2
 #define PRINT_MS	10000
+#define RECONNECT_MS	3000
 
 /* Returns the number of a node as text, or "none" for NULL. */
 const char *number_of(const json_t *node)
@@ -171,11 +172,23 @@ static int check_target(const struct move *move)
 
 /* ---- waiting ---- */
 
+/*
+ * A new asynchronous copy is in sync at first. Within a second, it reconnects in write-behind mode,
+ * and the volume may lack a quorum meanwhile. A copy that the volume needs stays in sync.
+ */
+static bool is_about_to_reconnect(const struct pooled *vol, const json_t *node)
+{
+	return is_async(vol, node) && json_is(node, "state", "in-sync") &&
+	       json_number(node, "since_ms") < RECONNECT_MS;
+}
+
 /* @to has a new node, or is NULL. */
 static bool is_complete(const struct pooled *vol, const struct machine *to)
 {
+	const json_t *node = to ? node_on(vol, to) : NULL;
+
 	return is_primary_status(vol->volume) && !is_moving(vol->volume) &&
-	       (!to || is_current(node_on(vol, to)));
+	       (!to || (is_current(node) && !is_about_to_reconnect(vol, node)));
 }
 
 /* This can take hours, so the volume's lock is released first. */
