@@ -98,6 +98,8 @@ interrupted() {
 	ns=a retry 120 node_is v 1 state outdated
 	on a volume set v --resync pause
 	on a snapshot rollback v --abort --accept-data-loss
+	# A copy that has missed no data would need no resync, and would rightly get the abort.
+	scribble a
 	reconnect c
 	sleep 90
 	crash a
