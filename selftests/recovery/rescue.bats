@@ -195,6 +195,7 @@ colocated() {
 	refused "old primary is off, and add --force-quorum" dstctl volume recover v "${disks[0]}" --accept-data-loss
 	recovered v "${disks[@]}"
 	put "$new" /dev/dst/v
+	retry 20 state_is 1 failed
 	dm_heal n1 /dev/d1
 	dstctl node resume v 1
 	retry 60 works 1
