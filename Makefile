@@ -175,7 +175,7 @@ version:
 	@echo $(version)
 
 help:
-	@echo 'Build (needs the headers of the kernel, clang, pahole, libbpf, libmnl, jansson, libblkid, GnuTLS):'
+	@echo 'Build (docs/user/install.md lists the packages that this needs):'
 	@echo '  all (default)    modules bpf lib tools serve'
 	@echo '  modules          kmod/dstblk.ko for the kernel of KDIR'
 	@echo '  bpf              the policies, bpf/*.bpf.o'
