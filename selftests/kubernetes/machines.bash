@@ -59,9 +59,11 @@ make_pool() { on "$1" dstctl pool create "$(< "/var/tmp/machines/$1.disk")" --li
 
 # remove_disk MACHINE: takes its disk away, whatever state its pool is in. Its agent must be dead.
 remove_disk() {
+	local image=${disks:-/var/tmp/machines}/$1.img
 	lose_power "$1" || for _ in 1 2 3 4; do dmsetup ls | grep -o "^dst_$1-\S*" | xargs -rn1 dmsetup remove --noudevsync || :; done
-	losetup -d "$(< "/var/tmp/machines/$1.disk")" 2> /dev/null || :
-	on "$1" rm -rf "/dev/dst_$1" "${disks:-/var/tmp/machines}/$1.img"
+	# If the disk was removed before, another machine may have its loop device now. So the image selects the device.
+	losetup --associated "$image" --noheadings --output NAME | xargs -r losetup -d
+	on "$1" rm -rf "/dev/dst_$1" "$image"
 }
 
 # device_of MACHINE VOLUME
