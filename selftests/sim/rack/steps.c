@@ -387,6 +387,12 @@ static int find_unhealed(unsigned int gone)
 	return -1;
 }
 
+/* Beyond the redundancy, a resync may wait for data that no disk in sync has. */
+static bool resync_lacks_source(void)
+{
+	return view.members & ~view.in_sync & ~faulty_disks() && !view_has_copies(view.in_sync, 1);
+}
+
 /* The absent disks stay away until each extent that has a copy has healed. */
 static void time_passes(u64 *random, unsigned int id)
 {
@@ -402,8 +408,8 @@ static void time_passes(u64 *random, unsigned int id)
 	for_each_cell(cell)
 		limit += cell->spoiled ? 90 : 0;
 	load_run(rack.heal + 70);
-	/* A disk that is full or slow may be the one that the policy chooses. */
-	while (!(view.members & (faults.full | (faults.slow & ~gone))) &&
+	/* The policy may choose a disk that is full, is slow, or can't finish its resync. */
+	while (!(view.members & (faults.full | (faults.slow & ~gone))) && !resync_lacks_source() &&
 	       (e = find_unhealed(gone & ~view.in_sync)) >= 0) {
 		if (now() > limit)
 			finding("extent %d has a copy on disks %#x, and does not heal", e,
