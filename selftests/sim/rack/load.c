@@ -285,7 +285,8 @@ static void check_gap(u64 offset, char *buf)
 	mask_cells(offset, buf);
 	for (at = 0; at < MIB; at += SECTOR_SIZE) {
 		sector_read(buf + at, &content);
-		if (content.kind != KIND_ZERO)
+		/* With the policy stripe, one MiB has chunks of several extents. */
+		if (content.kind != KIND_ZERO && !fates[view_extent_at(offset + at)].may_be_mixed)
 			finding("sector %llu was never written, and reads as %s",
 				(offset + at) >> SECTOR_SHIFT,
 				content_text(&content, text, sizeof(text)));

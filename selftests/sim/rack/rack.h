@@ -121,6 +121,8 @@ extern struct view view;
 void view_update(bool anew);
 /* Returns the offset in the volume of an offset in an extent, in bytes. */
 u64 view_offset(unsigned int extent, u64 within);
+/* Returns the extent that has an offset in the volume, in bytes. */
+unsigned int view_extent_at(u64 offset);
 /* Returns the votes of these disks, minus those of the other members. */
 int view_lead(unsigned int disks);
 bool view_is_unwritten(u64 offset);

@@ -200,6 +200,16 @@ u64 view_offset(unsigned int extent, u64 within)
 	return offset_in(&view.info, extent, within);
 }
 
+unsigned int view_extent_at(u64 offset)
+{
+	const struct dst_volume_info *info = &view.info;
+	u64 row = offset / (info->extent_size * info->columns * (parity.data ?: 1));
+
+	if (parity.data || info->columns == 1)
+		return (unsigned int)row;
+	return (unsigned int)(row * info->columns + offset / info->chunk % info->columns);
+}
+
 static int see_unwritten(const struct dst_map_info *info, void *arg)
 {
 	*(bool *)arg = info->unwritten;
