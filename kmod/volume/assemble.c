@@ -624,8 +624,10 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	int err;
 	u32 i;
 
+	/* A blank disk keeps version 0, so that dstb_stripes_join() merges its table (M6). */
 	for (i = 0; i < vol->set.nr_data; i++)
-		vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
+		if (!vol->set.nodes[i]->sync.blank || dstb_node_in_sync(vol->set.nodes[i]))
+			vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
 	err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
