@@ -387,10 +387,16 @@ static int find_unhealed(unsigned int gone)
 	return -1;
 }
 
-/* Beyond the redundancy, a resync may wait for data that no disk in sync has. */
+/* Returns true if a working disk waits for the resync of an extent that has no copy in sync. */
 static bool resync_lacks_source(void)
 {
-	return view.members & ~view.in_sync & ~faulty_disks() && !view_has_copies(view.in_sync, 1);
+	unsigned int e;
+
+	for (e = 0; e < view.nr_extents; e++)
+		if (!(view.places[e].holders & view.in_sync) &&
+		    view.places[e].holders & ~faulty_disks())
+			return true;
+	return false;
 }
 
 /* The absent disks stay away until each extent that has a copy has healed. */
