@@ -256,6 +256,8 @@ unsigned int shards_good_disks(const struct cell *cell, unsigned int disks);
 void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent);
 /* A scrub has read all shards. It must have repaired or reported each fault. */
 void shards_check_scrub(void);
+/* Returns true if a row has a bad sector, and too few other shards to rebuild it. */
+bool shards_are_bad_beyond_repair(void);
 /* Returns true while DST owes the repair of a bad sector that it has met. */
 bool shards_await_repair(void);
 /* A recovery gives up the parity of rows with too few shards, and of a @torn extent. */

@@ -419,8 +419,12 @@ static bool repair_parity(u64 *random, unsigned int dead)
 	demand_nodes();
 	read_all();
 	replace_all_dead(dead);
-	/* A node that may have the only good version of a shard leaves only after a repair. */
-	if (view.leaving && (view.info.mismatched || view.info.lost)) {
+	/*
+	 * A node that may have the only good version of a shard leaves only after a repair. A move
+	 * that meets the bad sector of a lost row may wait for that repair, too.
+	 */
+	if ((view.leaving && (view.info.mismatched || view.info.lost)) ||
+	    (view.info.moving && view.info.lost && shards_are_bad_beyond_repair())) {
 		restore_rows();
 		dstctl(0, "volume scrub v --wait");
 	}
