@@ -129,6 +129,33 @@ void dstb_stripes_merge(struct dst_disk_stripes *to, const struct dstb_geometry 
 			add_to_span(to, i - i % ways, ways, from->stripes[i], from->shards[i]);
 }
 
+/**
+ * dstb_stripes_keep_own() - reduce the table of a blank disk to the spans that it lacks (M6)
+ * @stripes:	a sector of that table
+ * @sector:	its number
+ * @map:	the map
+ * @member:	the index of the disk
+ *
+ * The disk may have left long ago. Its marks of other shards would undo the progress of their
+ * resyncs, and the nodes in sync have those that still hold (M2).
+ */
+void dstb_stripes_keep_own(struct dst_disk_stripes *stripes, u32 sector, const struct dstb_map *map,
+			   u32 member)
+{
+	u32 leg, i;
+
+	for (i = 0; i < DST_DISK_STRIPES; i++) {
+		u64 extent = dstb_stripes_address(&map->geo, sector, i) >> map->geo.shift;
+		struct dstb_extent entry = {};
+
+		if (extent < map->geo.nr_extents)
+			dstb_map_get(map, extent, &entry);
+		leg = dstb_extent_find(&entry, member);
+		stripes->shards[i] &= cpu_to_le16(leg < entry.nr ? 1U << entry.shards[leg] : 0);
+		stripes->stripes[i] = 0;
+	}
+}
+
 /* Returns the shards that have a holder which may lack stripes of the region at @address. */
 static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record *record,
 			   const struct dstb_stripes_progress *progress, u64 address)

@@ -39,6 +39,8 @@ bool dstb_stripes_add(struct dst_disk_stripes *table, const struct dstb_geometry
 		      u32 nr_sectors, u32 shard);
 void dstb_stripes_merge(struct dst_disk_stripes *to, const struct dstb_geometry *geo,
 			const struct dst_disk_stripes *from);
+void dstb_stripes_keep_own(struct dst_disk_stripes *stripes, u32 sector, const struct dstb_map *map,
+			   u32 member);
 bool dstb_stripes_prune(struct dst_disk_stripes *stripes, u32 sector, const struct dstb_map *map,
 			const struct dstb_record *record,
 			const struct dstb_stripes_progress *progress);

@@ -493,7 +493,7 @@ u64 dstb_stripes_store(struct dstb_write_intent *wi);
 void dstb_stripes_clean(struct dstb_write_intent *wi);
 void dstb_stripes_checkpoint(struct dstb_write_intent *wi);
 int dstb_stripes_load(struct dstb_stripes *stripes, struct dstb_node *node,
-		      const struct dstb_core *core, const unsigned long *bits);
+		      const struct dstb_core *core, const unsigned long *bits, bool blank);
 int dstb_stripes_alloc(struct dstb_stripes *stripes, const struct dstb_geometry *geo);
 void dstb_stripes_grow(struct dstb_write_intent *wi, struct dstb_stripes *larger);
 void dstb_stripes_free(struct dstb_stripes *stripes);

@@ -9,6 +9,7 @@
 #include <linux/vmalloc.h>
 
 #include "recovery/missed_stripes.h"
+#include "regions/erasures.h"
 #include "regions/rounds.h"
 
 #define EMPTY		1		/* the version of a table without marks */
@@ -87,8 +88,7 @@ bool dstb_node_has_stripe(const struct dstb_write_intent *wi, const struct dstb_
 	if (wi->set->core->members[node->index].data_risk == DSTB_DATA_RISK_INVALID)
 		return false;
 	if (READ_ONCE(node->sync.blank))
-		return READ_ONCE(node->sync.stripes_version) &&
-		       !(dstb_stripes_missed_span(wi->stripes.table, geo, address) & BIT(shard));
+		return !(dstb_stripes_missed_span(wi->stripes.table, geo, address) & BIT(shard));
 	return !(dstb_stripes_missed(wi->stripes.table, geo, address, &run) & BIT(shard));
 }
 
@@ -266,19 +266,46 @@ void dstb_stripes_checkpoint(struct dstb_write_intent *wi)
 
 /* ---- reading ---- */
 
-/* Reads blocks of the table. In a damaged sector, all stripes count as missed. */
-static int read_blocks(struct dstb_node *node, u32 first, u32 nr, struct dst_disk_stripes *buf)
+/**
+ * struct source - a disk whose table is added to one in memory
+ * @node:	its node
+ * @core:	has the elected record, or a committed one
+ * @bits:	includes the bitmap of @node. No holder has missed anything in the other regions
+ * @blank:	only what the disk itself lacks is added (M6)
+ * @wi:		the bitmap of the volume if @node joins; NULL in an assembly
+ */
+struct source {
+	struct dstb_node *node;
+	const struct dstb_core *core;
+	const unsigned long *bits;
+	bool blank;
+	struct dstb_write_intent *wi;
+};
+
+static int read_once(const struct source *from, u32 first, u32 nr, void *buf)
 {
-	u32 sector = dstb_geometry_stripes_sector(&node->set->map.geo) + first * BLOCK_SECTORS, i;
-	int failed = dstb_meta_io_disk(node->ep, REQ_OP_READ, sector, nr * BLOCK_SECTORS, buf);
-	int err = failed;
+	struct dstb_node_set *set = from->node->set;
+	struct dstb_meta_io mio = {
+		.node = from->node, .op = REQ_OP_READ, .joining = true, .always = !from->wi,
+		.sector = dstb_geometry_stripes_sector(&set->map.geo) + first * BLOCK_SECTORS,
+		.nr_sectors = nr * BLOCK_SECTORS, .buf = buf,
+	};
+
+	dstb_meta_io_run(set, &mio, 1);
+	return blk_status_to_errno(mio.status);
+}
+
+/* Reads blocks of the table. In a damaged sector, all stripes count as missed. */
+static int read_blocks(const struct source *from, u32 first, u32 nr, struct dst_disk_stripes *buf)
+{
+	int failed = read_once(from, first, nr, buf), err = failed;
+	u32 i;
 
 	for (i = 0; i < nr * BLOCK_SECTORS; i++) {
 		if (err == -ENOLINK || err == -ENOMEM)
 			return err;
 		if (failed && !(i % BLOCK_SECTORS))
-			err = dstb_meta_io_disk(node->ep, REQ_OP_READ, sector + i, BLOCK_SECTORS,
-						&buf[i]);
+			err = read_once(from, first + i / BLOCK_SECTORS, 1, &buf[i]);
 		if (err || buf[i].crc != crc_of(&buf[i]))
 			memset(&buf[i], 0xff, SECTOR_SIZE);
 	}
@@ -307,42 +334,77 @@ static bool all_are_in_sync(const struct dstb_core *core)
 	return true;
 }
 
+/*
+ * While a blank disk was away, it may have become a sector holder in spans that only its own table
+ * marks. It has nothing there.
+ */
+static void exclude_spans(const struct source *from, const struct dst_disk_stripes *own, u32 sector)
+{
+	const struct dstb_geometry *geo = &from->core->map->geo;
+	u32 i;
+
+	for (i = 0; i < DST_DISK_STRIPES; i++)
+		if (own->shards[i])
+			dstb_lost_pass(&from->wi->lost,
+				       dstb_erasure(dstb_stripes_address(geo, sector, i), 0),
+				       dstb_erasures_span(BIT(dstb_stripes_span_shift(geo))),
+				       dstb_node_id(from->node), true);
+}
+
+/* Adds @theirs, which is a @sector of the table on the disk. */
+static void add_sector(struct dstb_stripes *stripes, const struct source *from,
+		       struct dst_disk_stripes *theirs, u32 sector)
+{
+	const struct dstb_core *core = from->core;
+
+	scoped_guard(spinlock_irq, &from->node->set->lock) {
+		if (from->blank)
+			dstb_stripes_keep_own(theirs, sector, core->map, from->node->index);
+		else
+			dstb_stripes_prune(theirs, sector, core->map, &core->record, NULL);
+		dstb_stripes_merge(&stripes->table[sector], &core->map->geo, theirs);
+		stripes->versions[sector / BLOCK_SECTORS] = ++stripes->version;
+	}
+	if (from->wi)
+		exclude_spans(from, theirs, sector);
+}
+
+static int load(struct dstb_stripes *stripes, const struct source *from)
+{
+	struct dst_disk_stripes *buf __free(kvfree) = NULL;
+	u32 first, nr, i;
+	int err = 0;
+
+	if (!stripes->table || all_are_in_sync(from->core))
+		return 0;
+	buf = vmalloc(BATCH * BLOCK_BYTES);
+	for (first = 0; first < stripes->nr_blocks && !err; first += nr) {
+		nr = min(stripes->nr_blocks - first, BATCH);
+		if (!has_dirty_region(&from->core->map->geo, from->bits, first, nr))
+			continue;
+		err = buf ? read_blocks(from, first, nr, buf) : -ENOMEM;
+		for (i = 0; i < nr * BLOCK_SECTORS && !err; i++)
+			if (memchr_inv(&buf[i], 0, SECTOR_SIZE))
+				add_sector(stripes, from, &buf[i], first * BLOCK_SECTORS + i);
+	}
+	return err;
+}
+
 /**
- * dstb_stripes_load() - add the table of a disk to one in memory (M4)
+ * dstb_stripes_load() - add the table of a disk to one in memory, in an assembly (M4)
  * @stripes:	the table in memory
  * @node:	a node that the assembly has found in sync, or a blank one that is valid
  * @core:	has the elected record
  * @bits:	includes the bitmap of @node. No holder has missed anything in the other regions
+ * @blank:	@node is such a blank one (M6)
  *
  * Context: process, may sleep. Calls for different nodes may run at the same time.
  * Return: 0, -ENOLINK or -ENOMEM.
  */
 int dstb_stripes_load(struct dstb_stripes *stripes, struct dstb_node *node,
-		      const struct dstb_core *core, const unsigned long *bits)
+		      const struct dstb_core *core, const unsigned long *bits, bool blank)
 {
-	struct dst_disk_stripes *buf __free(kvfree) = NULL;
-	u32 first, sector, nr, i;
-	int err = 0;
-
-	if (!stripes->table || all_are_in_sync(core))
-		return 0;
-	buf = vmalloc(BATCH * BLOCK_BYTES);
-	for (first = 0; first < stripes->nr_blocks && !err; first += nr) {
-		nr = min(stripes->nr_blocks - first, BATCH);
-		if (!has_dirty_region(&core->map->geo, bits, first, nr))
-			continue;
-		err = buf ? read_blocks(node, first, nr, buf) : -ENOMEM;
-		for (i = 0; i < nr * BLOCK_SECTORS && !err; i++) {
-			if (!memchr_inv(&buf[i], 0, SECTOR_SIZE))
-				continue;
-			sector = first * BLOCK_SECTORS + i;
-			guard(spinlock_irq)(&node->set->lock);
-			dstb_stripes_prune(&buf[i], sector, core->map, &core->record, NULL);
-			dstb_stripes_merge(&stripes->table[sector], &core->map->geo, &buf[i]);
-			stripes->versions[sector / BLOCK_SECTORS] = ++stripes->version;
-		}
-	}
-	return err;
+	return load(stripes, &(struct source) { node, core, bits, blank });
 }
 
 static void mark_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u32 extent)
@@ -370,11 +432,11 @@ static void mark_extent(struct dstb_write_intent *wi, const struct dstb_node *no
  */
 int dstb_stripes_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full)
 {
+	const struct source own = { node, wi->set->core, wi->bits, .blank = true, .wi = wi };
 	u32 extent;
 
 	if (!full)
-		return READ_ONCE(node->sync.blank) && !node->sync.stripes_version ?
-		       dstb_stripes_load(&wi->stripes, node, wi->set->core, wi->bits) : 0;
+		return READ_ONCE(node->sync.blank) ? load(&wi->stripes, &own) : 0;
 	if (!wi->stripes.table)
 		return 0;
 	WRITE_ONCE(node->sync.blank, true);

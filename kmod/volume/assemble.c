@@ -515,7 +515,7 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg,
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, vol->set.client.instance);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		dstb_member_add_to_table(vol->set.nodes[i]);
-		vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
+		vol->set.nodes[i]->sync.blank = dstb_assembly_is_blank(as, i);
 	}
 	spin_unlock_irq(&vol->set.lock);
 	err = dstb_assembly_rescue(as, cfg, core, errmsg);
@@ -611,7 +611,7 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	    !(dstb_node_in_sync(node) || (dstb_node_is_last_holder(node) && dstb_node_is_up(node))))
 		return 0;
 	err = dstb_bitmap_load(wi, node) ?:
-	      dstb_stripes_load(&wi->stripes, node, node->set->core, wi->bits);
+	      dstb_stripes_load(&wi->stripes, node, node->set->core, wi->bits, false);
 	if (err)
 		dstb_set_error_msg(errmsg, "can't read the bitmap of node %u (error %d)",
 				   node->number, -err);
@@ -624,10 +624,8 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	int err;
 	u32 i;
 
-	/* A blank disk keeps version 0, so that dstb_stripes_join() merges its table (M6). */
 	for (i = 0; i < vol->set.nr_data; i++)
-		if (!vol->set.nodes[i]->sync.blank || dstb_node_in_sync(vol->set.nodes[i]))
-			vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
+		vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
 	err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))

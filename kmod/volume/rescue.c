@@ -67,6 +67,7 @@ static int scan_shards(struct scan *scan, const struct assembly *as,
 {
 	void *block __free(kfree) = kmalloc(PAGE_SIZE, GFP_KERNEL);
 	struct dstb_node **nodes = as->vol->set.nodes;
+	bool in_sync;
 	int err;
 	u32 i;
 
@@ -78,13 +79,14 @@ static int scan_shards(struct scan *scan, const struct assembly *as,
 	err = block && scan->bits ? dstb_stripes_alloc(&scan->stripes, scan->geo) : -ENOMEM;
 	scan->stale.stripes = scan->stripes.table;
 	for (i = 0; i < as->vol->set.nr_data && !err; i++) {
-		scan->stale.blank[i] = as->best->super->nodes[i].blank;
+		scan->stale.blank[i] = dstb_assembly_is_blank(as, i);
 		if (!core->members[i].link || core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			continue;
 		err = read_bits(nodes[i], scan->bits, block);
-		if (!err &&
-		    (core->members[i].data == DSTB_DATA_IN_SYNC || scan->stale.blank[i]))
-			err = dstb_stripes_load(&scan->stripes, nodes[i], core, scan->bits);
+		in_sync = core->members[i].data == DSTB_DATA_IN_SYNC;
+		if (!err && (in_sync || scan->stale.blank[i]))
+			err = dstb_stripes_load(&scan->stripes, nodes[i], core, scan->bits,
+						!in_sync);
 	}
 	return err;
 }

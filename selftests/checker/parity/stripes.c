@@ -28,11 +28,9 @@ struct dst_disk_stripes unpack_marks(const struct host *h, const u8 *marks)
 /* Makes @table the one in memory. No disk has the blocks that change. */
 static void set_table(struct host *h, const struct dst_disk_stripes *table)
 {
-	u32 run;
-
 	for_each_extent() {
 		u32 marks =
-			dstb_stripes_missed(table, &h->core.map->geo, stripe_address(h, e), &run);
+			dstb_stripes_missed_span(table, &h->core.map->geo, stripe_address(h, e));
 
 		if (marks != h->stripes.marks[e])
 			h->stripes.unstored[e] = BIT(DISKS) - 1;
@@ -117,7 +115,7 @@ bool store_stripes_for_switch(struct world *w, struct host *h, u32 e, struct ent
 
 /* ---- members ---- */
 
-/* Adds the table of member @i to @table, where its disk has a bit. */
+/* Adds the table of member @i to @table, where its disk has a bit. It is in sync, or blank. */
 void merge_marks(struct world *w, struct host *h, u32 i, struct dst_disk_stripes *table)
 {
 	const struct disk *disk = disk_of(w, h, i);
@@ -129,7 +127,10 @@ void merge_marks(struct world *w, struct host *h, u32 i, struct dst_disk_stripes
 		h->stripes.unstored[e] |= marks[e] ? BIT(DISKS) - 1 : 0;
 	}
 	theirs = unpack_marks(h, marks);
-	dstb_stripes_prune(&theirs, 0, h->core.map, &h->core.record, NULL);
+	if (IN_SYNC(h) & BIT(i))
+		dstb_stripes_prune(&theirs, 0, h->core.map, &h->core.record, NULL);
+	else
+		dstb_stripes_keep_own(&theirs, 0, h->core.map, i);
 	dstb_stripes_merge(table, &h->core.map->geo, &theirs);
 }
 
