@@ -8,7 +8,10 @@
 
 struct view view;
 
+#define NOTICE 10 /* seconds in which DST notices that it has no quorum */
+
 static uint8_t uuids[BAYS][16];
+static struct view before_change; /* has members while a change of the votes may be unfinished */
 
 struct reading {
 	struct view view;
@@ -164,6 +167,20 @@ static void watch_zeroing(void)
 		finding("the background zeroing fills the thin disks %#x", thin);
 }
 
+/* A change of the votes takes two commits. It stays unfinished if the quorum is lost meanwhile. */
+static void watch_votes(const struct view *seen)
+{
+	static double changed_at;
+
+	if (memcmp(seen->votes, view.votes, sizeof(view.votes))) {
+		if (!before_change.members)
+			before_change = view;
+		changed_at = now();
+	} else if (seen->info.state != DST_VOLUME_STATE_NO_QUORUM && now() > changed_at + NOTICE) {
+		before_change.members = 0;
+	}
+}
+
 /* A volume that is stopped keeps its members and its map. */
 void view_update(bool anew)
 {
@@ -191,6 +208,7 @@ void view_update(bool anew)
 	} while (anew && !read_map(&reading));
 	if (seen->in_sync != view.in_sync || seen->members != view.members)
 		say("    disks %#x of %#x are in sync", seen->in_sync, seen->members);
+	watch_votes(seen);
 	view = *seen;
 	watch_zeroing();
 }
@@ -246,12 +264,22 @@ bool view_has_copies(unsigned int disks, unsigned int copies)
 	return true;
 }
 
-int view_lead(unsigned int disks)
+static int lead_in(const struct view *seen, unsigned int disks)
 {
 	unsigned int disk;
 	int lead = 0;
 
-	for_each_disk(disk, view.members)
-		lead += (disks & BIT(disk) ? 1 : -1) * (int)view.votes[disk];
+	for_each_disk(disk, seen->members)
+		lead += (disks & BIT(disk) ? 1 : -1) * (int)seen->votes[disk];
 	return lead;
+}
+
+/* An unfinished change also needs a quorum of the old members. A removed one votes no more. */
+int view_lead(unsigned int disks)
+{
+	int old_lead = lead_in(&before_change, disks & view.members);
+
+	if (view.info.state == DST_VOLUME_STATE_NO_QUORUM && old_lead < 0)
+		return old_lead;
+	return lead_in(&view, disks);
 }
