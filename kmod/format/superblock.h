@@ -123,12 +123,6 @@ struct dstb_newer_text {
 	char text[80];
 };
 
-/* Returns true if a disk of a volume with parity calls itself blank. No other may know (M6). */
-static inline bool dstb_super_is_blank(const struct dstb_super *super)
-{
-	return dstb_has_parity(&super->geo) && super->nodes[super->index].blank;
-}
-
 u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost);
 u32 dstb_super_bytes(const struct dstb_super *super);
 u32 dstb_disk_max_lost(u32 nr_nodes);

@@ -70,7 +70,7 @@ static void link_up(void *arg)
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {
-		if (!a->label || dstb_super_is_blank(a->super))
+		if (!a->label)
 			WRITE_ONCE(node->sync.blank, true);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
 		node->disk.regions = a->label ? dstb_disk_regions(&a->super->geo) : 0;

@@ -387,6 +387,11 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
 	if ((dstb_gen_before(m->gen, core->record.gen) && !(m->marks & DSTB_MARK_SENT)) ||
 	    !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT))
 		return DSTB_JOIN_NOTHING;
+	/* With parity, each later primary must know that the old shards are of no use (M6). */
+	if (m->data_risk == DSTB_DATA_RISK_INVALID && dstb_has_parity(&core->map->geo) &&
+	    (core->phase != DSTB_COMMITTED ||
+	     !(core->record.entries[i].flags & DST_DISK_NODE_INVALID)))
+		return DSTB_JOIN_NOTHING;
 	m->data = DSTB_DATA_SYNCING;
 	m->marks &= ~DSTB_MARK_CURRENT;
 	return m->data_risk == DSTB_DATA_RISK_INVALID ? DSTB_JOIN_FULL_RESYNC : DSTB_JOIN_RESYNC;

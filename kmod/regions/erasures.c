@@ -100,6 +100,23 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 	return true;
 }
 
+/* Returns true if a holder of some @shards seems to have a row, but its own table may deny that. */
+static bool has_unknown_holder(struct dstb_write_intent *wi, u64 address, unsigned long shards)
+{
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+	u32 i;
+
+	dstb_map_get(&wi->set->map, address >> wi->set->map.geo.shift, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
+		if (shards & BIT(entry.shards[i]) && dstb_stripes_await_table(node) &&
+		    dstb_node_has_stripe(wi, node, address, entry.shards[i]))
+			return true;
+	}
+	return false;
+}
+
 /**
  * dstb_erasures_add() - note that some shards of a row can't be read or rebuilt
  * @wi:		the bitmap of the volume
@@ -108,12 +125,14 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
  *
  * The list must be committed before a holder that lacks the row counts as having it.
  *
- * Return: false if the list has no room.
+ * Return: false if the list has no room, or a blank disk must join first (M6).
  */
 bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards)
 {
 	u32 shard;
 
+	if (has_unknown_holder(wi, address, shards & ~dstb_erased_shards(wi, address)))
+		return false;
 	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
 		if ((!is_listed(wi, address, shard) && dstb_lost_is_full(wi)) ||
 		    !add_one(wi, address, shard, true))

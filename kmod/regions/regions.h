@@ -488,6 +488,7 @@ u64 dstb_stripes_version(const struct dstb_write_intent *wi, u64 address);
 bool dstb_node_has_stripe(const struct dstb_write_intent *wi, const struct dstb_node *node,
 			  u64 address, u32 shard);
 int dstb_stripes_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full);
+bool dstb_stripes_await_table(const struct dstb_node *node);
 u32 dstb_stripes_alike(const struct dstb_write_intent *wi, u64 address);
 u64 dstb_stripes_store(struct dstb_write_intent *wi);
 void dstb_stripes_clean(struct dstb_write_intent *wi);

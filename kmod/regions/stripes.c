@@ -9,7 +9,6 @@
 #include <linux/vmalloc.h>
 
 #include "recovery/missed_stripes.h"
-#include "regions/erasures.h"
 #include "regions/rounds.h"
 
 #define EMPTY		1		/* the version of a table without marks */
@@ -90,6 +89,12 @@ bool dstb_node_has_stripe(const struct dstb_write_intent *wi, const struct dstb_
 	if (READ_ONCE(node->sync.blank))
 		return !(dstb_stripes_missed_span(wi->stripes.table, geo, address) & BIT(shard));
 	return !(dstb_stripes_missed(wi->stripes.table, geo, address, &run) & BIT(shard));
+}
+
+/* Returns true if the table of a blank disk may have marks that memory lacks (M6). Any context. */
+bool dstb_stripes_await_table(const struct dstb_node *node)
+{
+	return READ_ONCE(node->sync.blank) && !READ_ONCE(node->sync.stripes_version);
 }
 
 /* Returns for how many sectors dstb_node_has_stripe() gives the same answer. Process context. */
@@ -272,21 +277,21 @@ void dstb_stripes_checkpoint(struct dstb_write_intent *wi)
  * @core:	has the elected record, or a committed one
  * @bits:	includes the bitmap of @node. No holder has missed anything in the other regions
  * @blank:	only what the disk itself lacks is added (M6)
- * @wi:		the bitmap of the volume if @node joins; NULL in an assembly
+ * @joins:	@node joins a volume that runs. Otherwise the volume is being assembled
  */
 struct source {
 	struct dstb_node *node;
 	const struct dstb_core *core;
 	const unsigned long *bits;
 	bool blank;
-	struct dstb_write_intent *wi;
+	bool joins;
 };
 
 static int read_once(const struct source *from, u32 first, u32 nr, void *buf)
 {
 	struct dstb_node_set *set = from->node->set;
 	struct dstb_meta_io mio = {
-		.node = from->node, .op = REQ_OP_READ, .joining = true, .always = !from->wi,
+		.node = from->node, .op = REQ_OP_READ, .joining = true, .always = !from->joins,
 		.sector = dstb_geometry_stripes_sector(&set->map.geo) + first * BLOCK_SECTORS,
 		.nr_sectors = nr * BLOCK_SECTORS, .buf = buf,
 	};
@@ -334,39 +339,19 @@ static bool all_are_in_sync(const struct dstb_core *core)
 	return true;
 }
 
-/*
- * While a blank disk was away, it may have become a sector holder in spans that only its own table
- * marks. It has nothing there.
- */
-static void exclude_spans(const struct source *from, const struct dst_disk_stripes *own, u32 sector)
-{
-	const struct dstb_geometry *geo = &from->core->map->geo;
-	u32 i;
-
-	for (i = 0; i < DST_DISK_STRIPES; i++)
-		if (own->shards[i])
-			dstb_lost_pass(&from->wi->lost,
-				       dstb_erasure(dstb_stripes_address(geo, sector, i), 0),
-				       dstb_erasures_span(BIT(dstb_stripes_span_shift(geo))),
-				       dstb_node_id(from->node), true);
-}
-
 /* Adds @theirs, which is a @sector of the table on the disk. */
 static void add_sector(struct dstb_stripes *stripes, const struct source *from,
 		       struct dst_disk_stripes *theirs, u32 sector)
 {
 	const struct dstb_core *core = from->core;
 
-	scoped_guard(spinlock_irq, &from->node->set->lock) {
-		if (from->blank)
-			dstb_stripes_keep_own(theirs, sector, core->map, from->node->index);
-		else
-			dstb_stripes_prune(theirs, sector, core->map, &core->record, NULL);
-		dstb_stripes_merge(&stripes->table[sector], &core->map->geo, theirs);
-		stripes->versions[sector / BLOCK_SECTORS] = ++stripes->version;
-	}
-	if (from->wi)
-		exclude_spans(from, theirs, sector);
+	guard(spinlock_irq)(&from->node->set->lock);
+	if (from->blank)
+		dstb_stripes_keep_own(theirs, sector, core->map, from->node->index);
+	else
+		dstb_stripes_prune(theirs, sector, core->map, &core->record, NULL);
+	dstb_stripes_merge(&stripes->table[sector], &core->map->geo, theirs);
+	stripes->versions[sector / BLOCK_SECTORS] = ++stripes->version;
 }
 
 static int load(struct dstb_stripes *stripes, const struct source *from)
@@ -432,11 +417,11 @@ static void mark_extent(struct dstb_write_intent *wi, const struct dstb_node *no
  */
 int dstb_stripes_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full)
 {
-	const struct source own = { node, wi->set->core, wi->bits, .blank = true, .wi = wi };
+	const struct source own = { node, wi->set->core, wi->bits, .blank = true, .joins = true };
 	u32 extent;
 
 	if (!full)
-		return READ_ONCE(node->sync.blank) ? load(&wi->stripes, &own) : 0;
+		return dstb_stripes_await_table(node) ? load(&wi->stripes, &own) : 0;
 	if (!wi->stripes.table)
 		return 0;
 	WRITE_ONCE(node->sync.blank, true);

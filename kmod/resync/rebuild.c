@@ -224,17 +224,19 @@ static int erase(struct dstb_copier *copier)
 	const struct dstb_geometry *geo = s->word.geo;
 	struct dstb_sync *sync = copier->sync;
 	u32 shards;
+	bool news;
 
 	dstb_for_each_row(s) {
 		if (!dstb_row_error(s, row))
 			continue;
 		shards = (row->want | dstb_data_shards(geo)) & ~row->valid;
-		if (!dstb_erased_shards(sync->wi, row->address))
+		news = !dstb_erased_shards(sync->wi, row->address);
+		if (!dstb_erasures_add(sync->wi, row->address, shards))
+			return -EIO;
+		if (news)
 			pr_err_ratelimited("volume %s: 4 KiB at sector %llu are lost, and perhaps more in that row: reads fail until they are written\n",
 					   sync->set->client.name,
 					   dstb_sector_in(geo, row->address, __ffs(shards)));
-		if (!dstb_erasures_add(sync->wi, row->address, shards))
-			return -EIO;
 		dstb_row_clear(s, row, shards);
 	}
 	return sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;

@@ -515,7 +515,7 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg,
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, vol->set.client.instance);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		dstb_member_add_to_table(vol->set.nodes[i]);
-		vol->set.nodes[i]->sync.blank = dstb_assembly_is_blank(as, i);
+		vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
 	}
 	spin_unlock_irq(&vol->set.lock);
 	err = dstb_assembly_rescue(as, cfg, core, errmsg);
@@ -624,8 +624,10 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	int err;
 	u32 i;
 
+	/* A blank disk keeps version 0, so that dstb_stripes_join() merges its table (M6). */
 	for (i = 0; i < vol->set.nr_data; i++)
-		vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
+		if (!vol->set.nodes[i]->sync.blank || dstb_node_in_sync(vol->set.nodes[i]))
+			vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
 	err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))

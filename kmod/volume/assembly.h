@@ -29,17 +29,6 @@ static inline bool is_other_writer(u64 term, u64 other)
 	return dstb_term_above(0, term) != dstb_term_above(0, other);
 }
 
-/* Returns true if the elected superblock or its own one calls member @i blank. */
-static inline bool dstb_assembly_is_blank(const struct assembly *as, u32 i)
-{
-	const struct dstb_candidate *c;
-
-	for (c = as->all; c < as->all + as->nr; c++)
-		if (c->valid && !c->excluded && c->index == i && dstb_super_is_blank(c->super))
-			return true;
-	return as->best->super->nodes[i].blank;
-}
-
 /* absent.c */
 __printf(3, 4)
 void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...);

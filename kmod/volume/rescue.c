@@ -79,7 +79,7 @@ static int scan_shards(struct scan *scan, const struct assembly *as,
 	err = block && scan->bits ? dstb_stripes_alloc(&scan->stripes, scan->geo) : -ENOMEM;
 	scan->stale.stripes = scan->stripes.table;
 	for (i = 0; i < as->vol->set.nr_data && !err; i++) {
-		scan->stale.blank[i] = dstb_assembly_is_blank(as, i);
+		scan->stale.blank[i] = as->best->super->nodes[i].blank;
 		if (!core->members[i].link || core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			continue;
 		err = read_bits(nodes[i], scan->bits, block);

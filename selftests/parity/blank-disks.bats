@@ -63,27 +63,6 @@ only_the_new_disk_has_its_marks() {
 	dstctl volume stop v --force
 	for n in 1 2; do sim $n fail 0; done
 }
-# only_its_own_disk_calls_it_blank: node 0 returns with older contents while the other disks fail all writes. v is stopped then
-only_its_own_disk_calls_it_blank() {
-	three_disks
-	sim 0 save
-	put "$new" /dev/dst/v
-	cp "$new" "$old"
-	quiet v
-	restarts
-	sleep 30
-	dstctl volume set v --resync pause
-	dstctl node suspend v 0
-	both 1
-	sleep 60
-	set_back 0
-	for n in 1 2; do sim $n fail 2; done
-	dstctl node resume v 0
-	retry 40 node_is v 0 state syncing
-	sleep 40
-	dstctl volume stop v --force
-	for n in 1 2; do sim $n fail 0; done
-}
 
 @test "the next primary takes the marks that only the new disk has stored" {
 	only_the_new_disk_has_its_marks
@@ -103,7 +82,6 @@ only_its_own_disk_calls_it_blank() {
 	again v /dev/sim{2,3,5}
 	dstctl volume set v --resync resume
 	sleep 300
-	volume_is v lost 16384
 	stop v
 	again v /dev/sim{2,3,4,5}
 	in_sync v 300
@@ -111,19 +89,27 @@ only_its_own_disk_calls_it_blank() {
 	[ "$failing" = 4 ]
 }
 
-@test "a rolled-back disk stays blank although only its own superblock says so" {
-	only_its_own_disk_calls_it_blank
+@test "a disk that returns with older contents while no other one can write is not trusted after a crash" {
+	three_disks
+	sim 0 save
+	put "$new" /dev/dst/v
+	cp "$new" "$old"
+	quiet v
+	restarts
+	sleep 30
+	dstctl volume set v --resync pause
+	dstctl node suspend v 0
+	both 1
+	sleep 60
+	set_back 0
+	for n in 1 2; do sim $n fail 2; done
+	dstctl node resume v 0
+	sleep 40
+	dstctl volume stop v --force
+	for n in 1 2; do sim $n fail 0; done
 	again v /dev/sim{1,2}
 	stop v
 	again v /dev/sim{0,1,2}
-	is_right_before_and_after_the_resync
-}
-
-@test "it also stays blank if it returns after the assembly" {
-	only_its_own_disk_calls_it_blank
-	again v /dev/sim{1,2}
-	dstctl node replace v 0 /dev/sim0
-	retry 40 node_is v 0 state syncing
 	is_right_before_and_after_the_resync
 }
 
@@ -148,9 +134,30 @@ only_its_own_disk_calls_it_blank() {
 	again v /dev/sim{2,3,5}
 	dstctl volume set v --resync resume
 	sleep 300
-	volume_is v lost 16384
 	stop v
 	again v /dev/sim{2,3,4,5}
 	gets_healthy 300
+	got "$old" /dev/dst/v
+}
+
+@test "a new disk stays a sector holder although it misses writes nearby, and joins several times" {
+	two_disks_are_gone
+	new_disk 0 4
+	resync_until_the_last_extent
+	dstctl node suspend v 0
+	new_disk 1 5
+	for sector in 0 4096; do sim 2 bad "$(place_on 2 $sector)" 8; done
+	dstctl volume set v --resync resume
+	sleep 300
+	volume_is v lost 16384
+	dstctl volume set v --resync pause
+	for n in 32 48 544 560; do both $n; done
+	dstctl node resume v 0
+	retry 40 node_is v 0 state syncing
+	sleep 30
+	stop v
+	again v /dev/sim{2,3,4,5}
+	dstctl volume set v --resync resume
+	gets_healthy 600
 	got "$old" /dev/dst/v
 }
