@@ -131,7 +131,10 @@ static bool may_change(void)
 
 static int (*refusable)(struct dst_handle *dst, unsigned int a, unsigned int b);
 
-/* A new size needs all copies. Since the last status, one may have become slow or asynchronous. */
+/*
+ * A new size needs all copies. Since the last status, one may have become slow or asynchronous, or
+ * a write-behind one may have begun to get in sync.
+ */
 static bool has_just_lost_copy(struct dst_handle *dst)
 {
 	struct dst_handle *other = dst_handle__new(); /* @dst keeps its error */
@@ -139,7 +142,8 @@ static bool has_just_lost_copy(struct dst_handle *dst)
 
 	dst_handle__free(other);
 	return dst_handle__advice(dst) == DST_ADVICE_SLOW_COPY ||
-	       status.asynchronous & volume.status.in_sync;
+	       status.asynchronous & volume.status.in_sync ||
+	       volume.status.write_behind & ~status.write_behind;
 }
 
 /* The node is the last one in sync, and the others are write-behind. The refusal has advice. */

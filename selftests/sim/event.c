@@ -649,7 +649,7 @@ static bool disks_swapped(struct event *e)
 	say("%u: disks %u and %u are swapped for %u s", e->id, a, b, 1 + e->c % 20);
 	expect_lost_cache(machine_of(a));
 	expect_lost_cache(machine_of(b));
-	oracle_disturb();
+	oracle_swap(BIT(a) | BIT(b));
 	recable(a, b, true);
 	sleep_until(now() + 1 + e->c % 20);
 	recable(a, b, false);

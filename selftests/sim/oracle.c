@@ -241,6 +241,14 @@ void oracle_takeover(void)
 	oracle_disturb();
 }
 
+/* A writer may reach each of them where it could not before, and give the other one up. */
+void oracle_swap(unsigned int disks)
+{
+	for (unsigned int e = 0; e < map.nr; e++)
+		set.candidates[e] |= disks & map_may_hold(e);
+	oracle_disturb();
+}
+
 void oracle_change(void)
 {
 	changing = true;
@@ -308,6 +316,9 @@ static bool is_calm(const struct status *status, unsigned int works)
 {
 	unsigned int state = status->info.state;
 
+	/* Nobody waits for a write-behind copy. So DST may notice its loss only when it returns. */
+	if (status->write_behind & set.ruined & ~works)
+		return false;
 	return status->there && !home_is_claimed() && status->recorded &&
 	       (state == DST_VOLUME_STATE_ACTIVE || state == DST_VOLUME_STATE_DEGRADED) &&
 	       !(status->recorded & ~(status->steady & works)) &&
@@ -398,6 +409,9 @@ static void check_candidates(const struct status *status)
 
 	if (!status->there || home_is_claimed() || maybe_ruined || changing || excuse ||
 	    volume.unplaced)
+		return;
+	/* A primary that steps down calls its nodes outdated, but can record that nowhere. */
+	if (volume.failover_ms && !storing((unsigned int)volume.home))
 		return;
 	for (e = 0; e < map.nr; e++)
 		if (!extent_copies(&map.extents[e], set.candidates[e] & kept))

@@ -511,6 +511,7 @@ void oracle_rot(unsigned int disk, unsigned int parts);
 void oracle_power_cut(unsigned int disk);
 void oracle_spot(unsigned int disk);
 void oracle_takeover(void); /* by a standby */
+void oracle_swap(unsigned int disks); /* they have changed places */
 void oracle_change(void); /* of the members */
 void oracle_forced(unsigned int disks); /* a forced start or a recovery has assembled these */
 void oracle_repaired(void); /* all members are in sync, and their data is checked */

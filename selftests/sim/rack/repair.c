@@ -424,7 +424,8 @@ static bool repair_parity(u64 *random, unsigned int dead)
 	 * that meets the bad sector of a lost row may wait for that repair, too.
 	 */
 	if ((view.leaving && (view.info.mismatched || view.info.lost)) ||
-	    (view.info.moving && view.info.lost && shards_are_bad_beyond_repair())) {
+	    ((view.leaving || (view.info.moving && view.info.lost)) &&
+	     shards_are_bad_beyond_repair())) {
 		restore_rows();
 		dstctl(0, "volume scrub v --wait");
 	}

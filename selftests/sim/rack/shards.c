@@ -224,11 +224,13 @@ static void compare(struct row *s)
 	s->erased &= s->missed || s->bad;
 }
 
-/* The account may call a right shard missed, so this asks the disks. */
+/* The account may call a right shard missed, so this asks the disks, if no write is open. */
 static bool is_destroyed(struct row *s)
 {
 	unsigned int wrong = find_wrong(s);
 
+	if (!is_settled(s))
+		wrong = 0;
 	return count(place_shards(s->place, ~(wrong | s->bad | faults.dead))) < parity.data;
 }
 
@@ -251,7 +253,7 @@ static void watch_holders(struct row *s, bool excused)
 /* Returns the disks that have a bad sector in this row, if the other disks can't rebuild it. */
 static unsigned int bad_beyond_repair(const struct row *s)
 {
-	return nr_spare(s, faults.sure) < 0 ? s->bad : 0;
+	return nr_spare(s, faults.sure) < 0 || is_undecided(s, faults.sure) ? s->bad : 0;
 }
 
 /* A scrub repairs each MiB of a disk only up to the first sector that can't be rebuilt. */

@@ -343,7 +343,9 @@ void truth_watch(void)
 	for_each_disk(disk, view.in_sync & ~(faults.dead | faults.off | faults.cut))
 		in_sync_at[disk] = now();
 	for (e = 0; e < view.nr_extents; e++) {
-		if (!(view.places[e].holders & ~faults.sure))
+		/* With parity, bits may stay set while any extent has too few shards. */
+		if (!(view.places[e].holders & ~faults.sure) &&
+		    (!parity.data || view_has_copies(faults.sure, 1)))
 			fates[e].whole_at = now();
 		if (scanned_holders[e] == view.places[e].holders)
 			continue;
