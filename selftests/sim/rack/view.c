@@ -8,8 +8,6 @@
 
 struct view view;
 
-#define NOTICE 10 /* seconds in which DST notices that it has no quorum */
-
 static uint8_t uuids[BAYS][16];
 static struct view before_change; /* has members while a change of the votes may be unfinished */
 
@@ -170,13 +168,13 @@ static void watch_zeroing(void)
 /* A change of the votes takes two commits. It stays unfinished if the quorum is lost meanwhile. */
 static void watch_votes(const struct view *seen)
 {
-	static double changed_at;
+	static u64 changed_at;
 
 	if (memcmp(seen->votes, view.votes, sizeof(view.votes))) {
-		if (!before_change.members)
-			before_change = view;
-		changed_at = now();
-	} else if (seen->info.state != DST_VOLUME_STATE_NO_QUORUM && now() > changed_at + NOTICE) {
+		before_change = view;
+		changed_at = seen->info.generation;
+	} else if (seen->info.state != DST_VOLUME_STATE_NO_QUORUM &&
+		   seen->info.generation > changed_at + 1) {
 		before_change.members = 0;
 	}
 }
