@@ -272,12 +272,17 @@ static int lead_in(const struct view *seen, unsigned int disks)
 	return lead;
 }
 
-/* An unfinished change also needs a quorum of the old members. A removed one votes no more. */
+/*
+ * An unfinished change also needs a quorum of the old members, and a removed one does not vote.
+ * That excuses a stop only if more disks have failed than the redundancy covers (rule 1).
+ */
 int view_lead(unsigned int disks)
 {
 	int old_lead = lead_in(&before_change, disks & view.members);
+	unsigned int redundancy = view.info.copies - (parity.data ?: 1);
 
-	if (view.info.state == DST_VOLUME_STATE_NO_QUORUM && old_lead < 0)
+	if (view.info.state == DST_VOLUME_STATE_NO_QUORUM && old_lead < 0 &&
+	    count(view.members & ~disks) > redundancy)
 		return old_lead;
 	return lead_in(&view, disks);
 }
