@@ -45,6 +45,7 @@ struct dstb_scrub_status {
 
 /* A whole physical block, because a disk can't write a part of one that it can't read. */
 #define DSTB_PART		(4096U >> SECTOR_SHIFT)
+#define DSTB_MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
 #define DSTB_MAX_REPAIRS	32
 #define DSTB_MAX_COPIERS	128U	/* of a volume */
 
@@ -200,6 +201,7 @@ struct dstb_copy_kind {
  * @nr:		the region, or the first one of the extent
  * @to:		the entry whose new holders get the data; NULL if the holders stay
  * @legs:	a bit for each holder that a verification reads
+ * @repair_end:	until these jiffies, a repair goes on after sectors that no copy can read; or 0
  * @list:	in the copies of the worker, until it has seen the result
  * @lock:	of the region
  * @users:	of @lock: running copiers, and the worker while it starts them
@@ -212,12 +214,18 @@ struct dstb_copy {
 	u32 nr;
 	const struct dstb_extent *to;
 	unsigned long legs;
+	u64 repair_end;
 	struct list_head list;
 	struct dstb_region_lock lock;
 	atomic_t users;
 	int err;
 	bool ended;
 };
+
+static inline bool dstb_copy_repairs_on(const struct dstb_copy *copy)
+{
+	return get_jiffies_64() < copy->repair_end;
+}
 
 /* What a write of a run leaves as it is, and when it is durable. */
 enum dstb_run_write {

@@ -64,6 +64,7 @@ static void end_region(struct dstb_copy *copy)
 /* Before its resync, a region would be skipped, or would differ for no fault of a disk. */
 static int begin_region(struct dstb_copy *copy)
 {
+	copy->repair_end = get_jiffies_64() + DSTB_MAX_LOCKED;
 	return dstb_resync_awaits(copy->sync, copy->nr) ? -EAGAIN : 0;
 }
 

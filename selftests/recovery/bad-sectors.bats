@@ -123,6 +123,37 @@ healthy() { dstctl status v > /dev/null; }
 	retry 25 healthy
 }
 
+@test "a scrub repairs the bad sectors of each copy around a sector that no copy can read" {
+	on_sims mirror 2
+	for nr in 0 1; do bad $nr 801; bad $nr $((100 + 16 * nr)); bad $nr $((1500 + 16 * nr)); done
+	not dstctl volume scrub v --wait
+	for nr in 0 1; do
+		for block in $((12 + 2 * nr)) $((187 + 2 * nr)); do
+			dd if=/dev/sim$nr bs=4k skip=$((256 + block)) count=1 iflag=direct status=none |
+				cmp - <(dd if="$old" bs=4k skip=$block count=1 status=none)
+		done
+	done
+	not reads $((800 * 512))
+}
+
+@test "on disks that retry for seconds, a second scrub repairs them after the unreadable sector is written" {
+	on_sims mirror 2
+	for nr in 0 1; do simdisk $nr retry 2000; bad $nr 801; bad $nr $((1500 + 16 * nr)); done
+	not dstctl volume scrub v --wait
+	sleep 120
+	status_says "sector 801"
+	dd if="$old" of=/dev/dst/v bs=4k skip=100 seek=100 count=1 oflag=direct conv=notrunc status=none
+	dstctl volume scrub v --wait
+	for nr in 0 1; do got "$old" /dev/sim$nr; done
+}
+
+@test "a scrub of a large area that no copy can read holds up writes only for seconds" {
+	on_sims mirror 3
+	for nr in 0 1 2; do simdisk $nr retry 100; simdisk $nr bad $((2048 + 800)) 512; done
+	dstctl volume scrub v
+	for _ in {1..100}; do write_within 8 0; sleep 0.3; done
+}
+
 @test "an only copy that takes writes but fails reads is not healthy, until it reads again" {
 	on_sims linear 1
 	simdisk 0 fail 1

@@ -256,25 +256,10 @@ static unsigned int bad_beyond_repair(const struct row *s)
 	return nr_spare(s, faults.sure) < 0 || is_undecided(s, faults.sure) ? s->bad : 0;
 }
 
-/* A scrub repairs each MiB of a disk only up to the first sector that can't be rebuilt. */
-static unsigned int disks_that_scrub_skips(const struct row *s)
-{
-	unsigned int disks = 0;
-	struct row *other;
-
-	for_each_row(other)
-		if (address_of(other) / MIB == address_of(s) / MIB &&
-		    address_of(other) < address_of(s))
-			disks |= bad_beyond_repair(other);
-	return disks;
-}
-
 static void watch_repair(struct row *s)
 {
 	if (!s->met || s->met & ~faults.sure || nr_spare(s, faults.sure) < 0 || s->changed ||
 	    s->spread || s->unwritten || !is_owed(s->cells->extent, view.info.min_copies))
-		s->repair_by = 0;
-	if (s->repair_by && !(s->met & ~disks_that_scrub_skips(s)))
 		s->repair_by = 0;
 	if (s->repair_by && now() > s->repair_by)
 		finding("a read has met the bad sector of disks %#x beside %s, and it stays bad",
