@@ -499,17 +499,33 @@ void dstb_life_suspend(struct dstb_node *node)
 	suspend_and_close(node, "by an administrator");
 }
 
+/* Runs on the meta_wq. If no quorum is ready to store this change, the votes stay for now. */
+static void hand_over_votes(void *arg)
+{
+	struct dstb_node *node = arg;
+
+	scoped_guard(spinlock_irq, &node->set->lock)
+		dstb_core_demote(node->set->core, node->index);
+	dstb_commit(dstb_members_of(node->set));
+}
+
 /**
  * dstb_life_remove() - suspend a node that is to be removed or replaced, and give it up
  * @node:	the node
  * @errmsg:	gets the error message
+ *
+ * First the node hands its votes over to the other nodes. It gets them back if it is resumed.
  *
  * Context: process. Sleeps until the other copies have shown that they work.
  * Return: 0, or -EBUSY if they can't. The node may then be suspended.
  */
 int dstb_life_remove(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
+	/* The votes must not go to nodes that have just died. */
+	if (dstb_node_is_up(node))
+		dstb_heartbeat_all(node->set);
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
+		dstb_meta_call(node->set->meta_wq, hand_over_votes, node);
 		suspend_and_close(node, "it is to be removed or replaced");
 		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
 			return 0;

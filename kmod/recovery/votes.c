@@ -8,6 +8,10 @@
  *
  * Votes change with the two commits of a change of members. Any assignment is safe that way, so
  * these rules decide only which failures the volume outlasts.
+ *
+ * A disk that has votes and can't give them counts like a failed one. So a new member gets its
+ * votes after it has stored a record (Ongaro, "Consensus: Bridging Theory and Practice", 2014,
+ * section 4.2.1), and a member hands its votes over before it is removed.
  */
 #include "recovery/core.h"
 
@@ -29,10 +33,15 @@ static bool is_absent(const struct dstb_core *core, u32 i)
 	       !dstb_record_is_witness(&core->record, i);
 }
 
+static bool awaits_first_record(const struct dstb_core *core, u32 i)
+{
+	return !core->members[i].gen.term && !core->record.entries[i].votes;
+}
+
 /* A node that is away, and holds nothing, must not count against the others. */
 static bool takes_part(const struct dstb_core *core, u32 i)
 {
-	return !is_absent(core, i) || core->map->used[i];
+	return !awaits_first_record(core, i) && (!is_absent(core, i) || core->map->used[i]);
 }
 
 static bool has_several_machines(const struct dstb_core *core)
@@ -75,9 +84,10 @@ static bool has_share(const struct voter_list *b, u32 i)
 	u32 k;
 
 	for (k = 0; is_absent(b->core, i) && k < b->core->record.nr; k++)
-		if (is_same_voter(b, i, k) && !is_absent(b->core, k))
+		if (is_same_voter(b, i, k) && !is_absent(b->core, k) &&
+		    !b->core->members[k].demoted)
 			return false;
-	return takes_part(b->core, i);
+	return takes_part(b->core, i) && !b->core->members[i].demoted;
 }
 
 /* Splits @amount among the nodes of the voter that member @i leads. */
@@ -138,9 +148,10 @@ void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes)
 {
 	const struct voter_list b = { core, has_several_machines(core) };
 	u32 nr = core->record.nr, voters = 0, leaders[2] = {}, i;
-	bool shares[DSTB_MAX_MEMBERS];
+	bool shares[DSTB_MAX_MEMBERS], any_demoted = false;
 
 	for (i = 0; i < nr; i++) {
+		any_demoted |= core->members[i].demoted;
 		shares[i] = has_share(&b, i);
 		votes[i] = nr == 2 ? DSTB_VOTE : 0;
 	}
@@ -153,8 +164,23 @@ void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes)
 		split(&b, shares, i, DSTB_VOTE, votes);
 		leaders[voters++ % 2] = i;
 	}
+	/* If a voter fails, a removal is refused. The other one must go on, unless it is absent. */
 	for (i = 0; voters == 2 && i < 2; i++)
-		break_tie(&b, shares, leaders[i], leaders[!i], votes);
+		if (!any_demoted || is_absent(core, leaders[i]))
+			break_tie(&b, shares, leaders[i], leaders[!i], votes);
+}
+
+/**
+ * dstb_core_demote() - let a member hand its votes over, before it is removed or replaced
+ * @core:	the core
+ * @i:		the member. If its link is down, it can't vote for that change, and keeps its votes
+ *
+ * dstb_core_revote() then moves the votes. The member's next link ends the demotion.
+ */
+void dstb_core_demote(struct dstb_core *core, u32 i)
+{
+	if (core->members[i].link)
+		core->members[i].demoted = true;
 }
 
 /**

@@ -2,9 +2,9 @@
 /*
  * Adds a node to a running volume, or removes one. change.c switches the table and the map.
  *
- * A new disk is erased and admitted only after the switch. A node that is removed is given up and
- * closed before the switch, and freed an RCU grace period after it. A disk that is not a member is
- * inspected outside the meta_wq, which must not wait if that disk hangs.
+ * A new disk is erased and admitted only after the switch. A node that is removed loses its votes,
+ * is given up and is closed before the switch. It is freed an RCU grace period later. A disk that
+ * is not a member is inspected outside the meta_wq, which must not wait if that disk hangs.
  *
  * A node whose extents need other holders first is only marked as leaving. A work item removes it
  * when they have them.

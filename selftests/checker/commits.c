@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The steps of the checker's world that store records. */
+/* The steps of the checker's world that store records, or move votes. */
 #include "model.h"
 
 enum dstb_write store_label(struct world *w, struct host *h, u32 i)
@@ -102,4 +102,23 @@ bool wait_for_lease(struct world *w, struct host *h, u32 unused)
 	other_host(w, h)->lease = false;
 	other_host(w, h)->renewed = 0;
 	return true;
+}
+
+/* "node remove" and "node replace" begin so, if the member is up. */
+bool demote(struct world *w, struct host *h, u32 i)
+{
+	if (h->leaving || h->core.members[i].demoted ||
+	    !dstb_core_is_spare(&h->core, i, DSTB_OTHERS_READY))
+		return false;
+	dstb_core_demote(&h->core, i);
+	return true;
+}
+
+/* In the module, a member that is up again has no demotion: it was suspended in between. */
+bool end_demotion(struct world *w, struct host *h, u32 i)
+{
+	bool was_demoted = h->core.members[i].demoted;
+
+	h->core.members[i].demoted = false;
+	return was_demoted;
 }

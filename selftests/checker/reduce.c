@@ -48,7 +48,9 @@ static void forget_labels(struct world *w, struct host *h)
 			if (new->bitmap_seq && old->bitmap_seq == DSTB_NO_BITMAP_SEQ)
 				new->bitmap_seq = DSTB_NO_BITMAP_SEQ;
 		}
-		m->gen = (struct dstb_gen) { 2, simple_index(record, m->gen) };
+		/* A new member gets its votes after its first record. */
+		if (m->gen.term || record->entries[i].votes)
+			m->gen = (struct dstb_gen) { 2, simple_index(record, m->gen) };
 		m->bitmap_seq = DSTB_BITMAP_EPOCH;
 		m->marks |= DSTB_MARK_PROMISED;
 		record->entries[i].gen = (struct dstb_gen) {};

@@ -11,7 +11,8 @@ export real_size=1
 
 half="half of the votes"
 
-# half_and_away ARGUMENT...: v is a pair on h0 and h1. This command of dstctl adds h2. h1 and h2 are lost before h2 has a vote.
+# half_and_away ARGUMENT...: v is a pair on h0 and h1. This command of dstctl adds h2. h1 is lost while h2 is slow to
+# join. h2 is lost after it has stored its first record, and before it has a vote.
 half_and_away() {
 	policies mirror
 	hosts 4 16
@@ -24,8 +25,16 @@ half_and_away() {
 	defer let_go
 	background dstctl "$@" "${where[2]}"
 	in_window
+	cut_link h2 init
+	let_go
+	sleep 0.5
+	window commit_after_ms
 	cut_host 1
+	sleep 3
+	restore_link h2 init
+	in_window
 	cut_host 2
+	sleep 10
 	let_go
 	wait "$background" || :
 	retry 40 state_is 1 outdated
