@@ -125,6 +125,7 @@ healthy() { dstctl status v > /dev/null; }
 
 @test "a scrub repairs the bad sectors of each copy around a sector that no copy can read" {
 	on_sims mirror 2
+	for nr in 0 1; do simdisk $nr delay 0 0; done
 	for nr in 0 1; do bad $nr 801; bad $nr $((100 + 16 * nr)); bad $nr $((1500 + 16 * nr)); done
 	not dstctl volume scrub v --wait
 	for nr in 0 1; do
@@ -242,7 +243,8 @@ read_overwrites() {
 		got "$old" /dev/dst/v
 		node_is v 0 outages 0 || break
 	done
-	retry 120 readable 0 17
+	# The disk may have got the read several times, and needs 30 s for each.
+	retry 300 readable 0 17
 	in_sync v
 	dstctl volume scrub v --wait
 	node_is v 0 outages 2
