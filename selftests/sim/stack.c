@@ -38,12 +38,16 @@ const char *stack_device(unsigned int disk)
 	return volume_device(&status);
 }
 
-static int start(struct dst_handle *dst, unsigned int disk, const char *device, bool create)
+enum how { OLD_VOLUME, NEW_VOLUME, NEW_BY_FORCE };
+
+static int start(struct dst_handle *dst, unsigned int disk, const char *device, enum how how)
 {
+	DST_OPTS(dst_volume_opts, opts, .overwrite = how == NEW_BY_FORCE);
+	bool create = how != OLD_VOLUME;
 	struct dst_volume_spec *spec = NULL;
 	int err;
 
-	err = dst_volume_spec__new(dst, name_of(disk), create ? "linear" : NULL, NULL, &spec) ?:
+	err = dst_volume_spec__new(dst, name_of(disk), create ? "linear" : NULL, &opts, &spec) ?:
 	      dst_volume_spec__add_node(spec, device, NULL);
 	if (!err && create)
 		err = dst_volume__create(dst, spec);
@@ -63,11 +67,15 @@ const char *stack_start(struct dst_handle *dst, unsigned int disk)
 	if (!stacked)
 		return device;
 	while (!(status = status_of(dst, name_of(disk))).there) {
-		int err = start(dst, disk, device, false);
+		int err = start(dst, disk, device, OLD_VOLUME);
 
 		/* The disk has no superblock. The creation refuses it unless it is blank. */
-		if (err == -ENODEV)
-			err = start(dst, disk, device, true);
+		if (err == -ENODEV) {
+			err = start(dst, disk, device, NEW_VOLUME);
+			/* With a bad sector, only the operator knows that it is blank. */
+			if (err == -ENODATA)
+				err = start(dst, disk, device, NEW_BY_FORCE);
+		}
 		/* The machine boots again when the fault ends. */
 		if (err && !disk_is_good(disk))
 			return NULL;
