@@ -505,7 +505,7 @@ static void hand_over_votes(void *arg)
 	struct dstb_node *node = arg;
 
 	scoped_guard(spinlock_irq, &node->set->lock)
-		dstb_core_demote(node->set->core, node->index);
+		dstb_core_make_nonvoter(node->set->core, node->index);
 	dstb_commit(dstb_members_of(node->set));
 }
 

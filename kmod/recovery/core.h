@@ -79,7 +79,7 @@ enum dstb_mark {
  * @uninvolved:	it is ready, and the records that it lacks take no slot and no subextent from it,
  *		and give it no slot. So no commit waits for it, unless that needs its vote
  * @quiesced:	dstb_label_is_quiesced() may be true of its disk
- * @demoted:	it is about to be removed or replaced, so the other members get its votes
+ * @nonvoter:	it is about to be removed or replaced, so the other members get its votes
  * @marks:	enum dstb_mark
  */
 struct dstb_member {
@@ -91,7 +91,7 @@ struct dstb_member {
 	u8 rank;
 	bool uninvolved:1;
 	bool quiesced:1;
-	bool demoted:1;
+	bool nonvoter:1;
 	u16 marks;
 };
 
@@ -441,7 +441,7 @@ void dstb_core_resize(struct dstb_core *core);
 void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes);
 bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
 bool dstb_core_has_prompt_quorum(const struct dstb_core *core, u32 without);
-void dstb_core_demote(struct dstb_core *core, u32 i);
+void dstb_core_make_nonvoter(struct dstb_core *core, u32 i);
 bool dstb_core_revote(struct dstb_core *core);
 
 #endif /* _DSTB_CORE_H */

@@ -24,7 +24,7 @@ void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 	for (i = 0; i < core->record.nr; i++) {
 		core->members[i].link = DSTB_LINK_UP;
 		core->members[i].data = DSTB_DATA_IN_SYNC;
-		core->record.entries[i].votes = DSTB_VOTE; /* no member awaits its votes */
+		core->record.entries[i].votes = DSTB_VOTE; /* else it counts as just added */
 	}
 	dstb_core_assign_votes(core, votes);
 	for (i = 0; i < core->record.nr; i++)
@@ -186,7 +186,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		data_risk = DSTB_DATA_RISK_INVALID;
 	}
 	m->link = DSTB_LINK_UP;
-	m->demoted = false;
+	m->nonvoter = false;
 	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
 		      DSTB_MARK_OUTDATING | DSTB_MARK_WRITE_BEHIND | DSTB_MARK_SENT |
 		      DSTB_MARK_ABANDONED);

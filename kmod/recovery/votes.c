@@ -85,9 +85,9 @@ static bool has_share(const struct voter_list *b, u32 i)
 
 	for (k = 0; is_absent(b->core, i) && k < b->core->record.nr; k++)
 		if (is_same_voter(b, i, k) && !is_absent(b->core, k) &&
-		    !b->core->members[k].demoted)
+		    !b->core->members[k].nonvoter)
 			return false;
-	return takes_part(b->core, i) && !b->core->members[i].demoted;
+	return takes_part(b->core, i) && !b->core->members[i].nonvoter;
 }
 
 /* Splits @amount among the nodes of the voter that member @i leads. */
@@ -148,10 +148,10 @@ void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes)
 {
 	const struct voter_list b = { core, has_several_machines(core) };
 	u32 nr = core->record.nr, voters = 0, leaders[2] = {}, i;
-	bool shares[DSTB_MAX_MEMBERS], any_demoted = false;
+	bool shares[DSTB_MAX_MEMBERS], any_nonvoter = false;
 
 	for (i = 0; i < nr; i++) {
-		any_demoted |= core->members[i].demoted;
+		any_nonvoter |= core->members[i].nonvoter;
 		shares[i] = has_share(&b, i);
 		votes[i] = nr == 2 ? DSTB_VOTE : 0;
 	}
@@ -164,23 +164,26 @@ void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes)
 		split(&b, shares, i, DSTB_VOTE, votes);
 		leaders[voters++ % 2] = i;
 	}
-	/* If a voter fails, a removal is refused. The other one must go on, unless it is absent. */
+	/*
+	 * During a removal, either voter must outlast the other one. So both keep a whole vote,
+	 * except a voter that is absent already.
+	 */
 	for (i = 0; voters == 2 && i < 2; i++)
-		if (!any_demoted || is_absent(core, leaders[i]))
+		if (!any_nonvoter || is_absent(core, leaders[i]))
 			break_tie(&b, shares, leaders[i], leaders[!i], votes);
 }
 
 /**
- * dstb_core_demote() - let a member hand its votes over, before it is removed or replaced
+ * dstb_core_make_nonvoter() - hand the votes of a member over, before it is removed or replaced
  * @core:	the core
  * @i:		the member. If its link is down, it can't vote for that change, and keeps its votes
  *
- * dstb_core_revote() then moves the votes. The member's next link ends the demotion.
+ * dstb_core_revote() then moves the votes. The member votes again after its next link.
  */
-void dstb_core_demote(struct dstb_core *core, u32 i)
+void dstb_core_make_nonvoter(struct dstb_core *core, u32 i)
 {
 	if (core->members[i].link)
-		core->members[i].demoted = true;
+		core->members[i].nonvoter = true;
 }
 
 /**

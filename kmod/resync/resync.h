@@ -222,6 +222,7 @@ struct dstb_copy {
 	bool ended;
 };
 
+/* Returns true while a scrub has time to go on after sectors that no copy can read. */
 static inline bool dstb_copy_repairs_on(const struct dstb_copy *copy)
 {
 	return get_jiffies_64() < copy->repair_end;

@@ -105,20 +105,20 @@ bool wait_for_lease(struct world *w, struct host *h, u32 unused)
 }
 
 /* "node remove" and "node replace" begin so, if the member is up. */
-bool demote(struct world *w, struct host *h, u32 i)
+bool make_nonvoter(struct world *w, struct host *h, u32 i)
 {
-	if (h->leaving || h->core.members[i].demoted ||
+	if (h->leaving || h->core.members[i].nonvoter ||
 	    !dstb_core_is_spare(&h->core, i, DSTB_OTHERS_READY))
 		return false;
-	dstb_core_demote(&h->core, i);
+	dstb_core_make_nonvoter(&h->core, i);
 	return true;
 }
 
-/* In the module, a member that is up again has no demotion: it was suspended in between. */
-bool end_demotion(struct world *w, struct host *h, u32 i)
+/* Stands for a refused command. The module suspends the member first, and then resumes it. */
+bool make_voter(struct world *w, struct host *h, u32 i)
 {
-	bool was_demoted = h->core.members[i].demoted;
+	bool was_nonvoter = h->core.members[i].nonvoter;
 
-	h->core.members[i].demoted = false;
-	return was_demoted;
+	h->core.members[i].nonvoter = false;
+	return was_nonvoter;
 }

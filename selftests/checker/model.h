@@ -302,8 +302,8 @@ bool get_late_answer(struct world *w, struct host *h, u32 i);
 bool begin_round(struct world *w, struct host *h, u32 unused);
 bool amend(struct world *w, struct host *h, u32 unused);
 bool wait_for_lease(struct world *w, struct host *h, u32 unused);
-bool demote(struct world *w, struct host *h, u32 i);
-bool end_demotion(struct world *w, struct host *h, u32 i);
+bool make_nonvoter(struct world *w, struct host *h, u32 i);
+bool make_voter(struct world *w, struct host *h, u32 i);
 
 /* requests.c */
 void flush(struct world *w, struct host *h, u8 set);

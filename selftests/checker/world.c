@@ -636,7 +636,7 @@ static const struct rule {
 	{ catch_up, BACKLOG | LINKED | META, FAULTS, "member %u catches up" },
 	{ quiesce, NEEDS_QUIESCE | META | OPTIONAL, FAULTS, "quiesces the volume" },
 	{ resume, NEEDS_QUIESCE, FAULTS, "ends the quiesce" },
-	{ end_demotion, LINKED | META, FAULTS, "ends the demotion of member %u" },
+	{ make_voter, LINKED | META, FAULTS, "lets member %u vote again" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ clear_lost, EXTENT | META | OPTIONAL, FAULTS, "clears extent %u" },
@@ -668,7 +668,7 @@ static const struct rule {
 	{ add_copy, EACH | META, TABLE, "adds a copy of member %u" },
 	{ add_empty, META, TABLE, "adds an empty node" },
 	{ add_witness, META, TABLE, "adds a witness" },
-	{ demote, LINKED | META, TABLE, "demotes member %u" },
+	{ make_nonvoter, LINKED | META, TABLE, "makes member %u a non-voter" },
 	{ suspend, EACH, TABLE, "suspends member %u" },
 	{ amend, META, AMEND, "makes a record without news" },
 };
