@@ -15,6 +15,7 @@
 #include "regions/erasures.h"
 #include "resync/resync.h"
 
+#define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
 #define JUMPS	4	/* tries that find_readable() makes in any case */
 #define STRIDE	3209	/* a prime that is larger than the number of blocks in a run */
 
@@ -111,6 +112,15 @@ static int read_back(const struct damage *d, u32 at, u32 len, const void *buf)
 	return err;
 }
 
+/* Under a snapshot, a sound thin disk fails a write to a part of a chunk with a bad sector. */
+static bool is_within_chunk(const struct damage *d)
+{
+	const struct dstb_node *node = node_of(d, d->leg);
+
+	return dstb_endpoint_provisioning(node->ep) == DST_PROVISIONING_THIN &&
+	       d->place->nr_sectors < dstb_node_chunk(node) && !may_differ(d->sync, d->sector);
+}
+
 /* Overwrites the damaged copy and verifies it. If its disk can't do that, the node fails. */
 static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
@@ -126,7 +136,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
 	/* The caller has the data. The next read that fails here tries again. */
-	if (err == -ENOSPC)
+	if (err == -ENOSPC || (err && is_within_chunk(d)))
 		return 0;
 	if (!err)
 		err = read_back(d, at, len, buf);
@@ -274,30 +284,20 @@ static int get_part(const struct damage *d, u32 at, u32 len, void *buf, bool *ot
 
 /*
  * Reads a run part by part, and takes unreadable blocks from another copy. A repair stops after
- * DSTB_MAX_LOCKED. A scrub goes on after a part that no copy can read, while it has time. Returns
- * the errors of read_other().
+ * MAX_LOCKED. Returns the errors of read_other().
  */
 static int read_parts(struct damage *d, void *buf)
 {
 	u32 nr_sectors = d->place->nr_sectors, at, len, first, unit = 0;
-	unsigned long end = jiffies + DSTB_MAX_LOCKED;
-	int err = 0, unreadable = 0;
+	unsigned long end = jiffies + MAX_LOCKED;
 	bool other = false;
+	int err = 0;
 
 	for (at = 0; at < nr_sectors && err >= 0; at += len) {
-		if (unreadable && !dstb_copy_repairs_on(d->copier->copy))
-			break;
 		if (READ_ONCE(d->sync->stop) || (d->repaired && time_after(jiffies, end)))
-			return unreadable ?: -EAGAIN;
+			return -EAGAIN;
 		len = min(nr_sectors - at, DSTB_PART);
 		err = get_part(d, at, len, buf + (at << SECTOR_SHIFT), &other);
-		if (err == -EIO && d->repair) {
-			/* @buf lacks this part. So nothing of its repair unit may be written. */
-			len = round_up(at + 1, repair_unit(d, at)) - at;
-			unreadable = err;
-			unit = 0;
-			err = 0;
-		}
 		if (err > 0)
 			unit = repair_unit(d, at);
 		if (err < 0 || !unit || (at + DSTB_PART) % unit)
@@ -306,7 +306,7 @@ static int read_parts(struct damage *d, void *buf)
 		err = write_back(d, first, at + len - first, buf + (first << SECTOR_SHIFT));
 		unit = 0;
 	}
-	return unreadable ?: err;
+	return err;
 }
 
 static int replace_all(struct damage *d, void *buf)
@@ -503,7 +503,7 @@ static void find_bad_blocks(struct search *s)
 			continue;
 		/* On a long link, the good parts alone would leave time for only one bad block. */
 		if (bitmap_empty(s->lost, nr_sectors))
-			s->end = jiffies + DSTB_MAX_LOCKED;
+			s->end = jiffies + MAX_LOCKED;
 		for (i = at; i < at + len && !err; i += block_sectors(d)) {
 			err = try_block(s, i);
 			if (test_bit(i, s->lost) && time_is_up(s))
@@ -515,12 +515,12 @@ static void find_bad_blocks(struct search *s)
 /*
  * Counts the blocks of the run that no copy can read as lost. A disk that can't read any other
  * block either may have failed as a whole, and may return. So nothing counts as lost then. After
- * DSTB_MAX_LOCKED, the remaining blocks are left to the next call. Returns true if it has added
- * any, and has time left.
+ * MAX_LOCKED, the remaining blocks are left to the next call. Returns true if it has added any,
+ * and has time left.
  */
 static bool list_lost_blocks(struct dstb_copier *copier, u32 leg)
 {
-	struct search s = { .d = damage_of(copier, leg), .end = jiffies + DSTB_MAX_LOCKED };
+	struct search s = { .d = damage_of(copier, leg), .end = jiffies + MAX_LOCKED };
 	const struct dstb_node_set *set = copier->sync->set;
 	u32 first, end;
 

@@ -45,7 +45,6 @@ struct dstb_scrub_status {
 
 /* A whole physical block, because a disk can't write a part of one that it can't read. */
 #define DSTB_PART		(4096U >> SECTOR_SHIFT)
-#define DSTB_MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
 #define DSTB_MAX_REPAIRS	32
 #define DSTB_MAX_COPIERS	128U	/* of a volume */
 
@@ -201,7 +200,6 @@ struct dstb_copy_kind {
  * @nr:		the region, or the first one of the extent
  * @to:		the entry whose new holders get the data; NULL if the holders stay
  * @legs:	a bit for each holder that a verification reads
- * @repair_end:	until these jiffies, a repair goes on after sectors that no copy can read; or 0
  * @list:	in the copies of the worker, until it has seen the result
  * @lock:	of the region
  * @users:	of @lock: running copiers, and the worker while it starts them
@@ -214,19 +212,12 @@ struct dstb_copy {
 	u32 nr;
 	const struct dstb_extent *to;
 	unsigned long legs;
-	u64 repair_end;
 	struct list_head list;
 	struct dstb_region_lock lock;
 	atomic_t users;
 	int err;
 	bool ended;
 };
-
-/* Returns true while a scrub has time to go on after sectors that no copy can read. */
-static inline bool dstb_copy_repairs_on(const struct dstb_copy *copy)
-{
-	return get_jiffies_64() < copy->repair_end;
-}
 
 /* What a write of a run leaves as it is, and when it is durable. */
 enum dstb_run_write {
@@ -266,15 +257,19 @@ struct dstb_scrub {
 	bool source_missed;		/* the source was not compared in some run that it holds */
 	bool failed;			/* a region has failed since the last rest */
 	DECLARE_KFIFO(again, u32, 2 * DSTB_MAX_COPIERS);	/* the failed regions */
+	DECLARE_KFIFO(to_bisect, u32, 2 * DSTB_MAX_COPIERS);	/* those with a stopped repair */
+	u64 offset;			/* of the next range in the first region of @to_bisect */
+	u64 length;			/* of that range; 0 for half of the region */
 };
 
-/* The scrub of one region. Its copiers change the findings under sync->lock. */
+/* The scrub of a region, or of a range in it. Its copiers change the findings under sync->lock. */
 struct dstb_scrub_copy {
 	struct dstb_copy copy;
 	u64 mismatched;			/* sectors that still differ */
 	u64 corrected;			/* sectors that were overwritten with the right data */
 	bool missed;			/* a holder is missing, or can't be read */
 	bool unreadable;		/* it has data that no holder can read */
+	bool repair_stopped;		/* such data has kept a repair from the rest of a run */
 };
 
 /* The worker of a volume. Only resync/ and moves/ use the members. */

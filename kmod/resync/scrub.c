@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A scrub compares all regions in order, many at a time, and adds up what vote.c finds in them.
+ *
+ * The repair of a run stops at data that no holder can read. The scrub then bisects that region,
+ * until only the unreadable parts are left out. Writes go on between the ranges.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -21,18 +24,24 @@ static bool note_findings(struct dstb_sync *sync)
 	return first;
 }
 
-/* A region that has failed is repeated. That finds its differences again, but not its repairs. */
+/* A range that has not ended is repeated. That finds its differences again, but not its repairs. */
+static void count_errors(struct dstb_scrub_status *status, const struct dstb_scrub_copy *range)
+{
+	status->errors += range->corrected;
+	status->corrected += range->corrected;
+	if (!range->copy.err && !range->repair_stopped)
+		status->errors += range->mismatched;
+}
+
 static void count_region(struct dstb_scrub_status *status, const struct dstb_scrub_copy *region)
 {
 	u32 shift = region->copy.sync->wi->shift;
 	u64 first = min((u64)region->copy.nr << shift, status->total);
 	u64 nr_sectors = min(BIT_ULL(shift), status->total - first);
 
-	status->errors += region->corrected;
-	status->corrected += region->corrected;
+	count_errors(status, region);
 	if (region->copy.err)
 		return;
-	status->errors += region->mismatched;
 	status->done += nr_sectors;
 	if (region->missed || region->unreadable)
 		status->skipped += nr_sectors;
@@ -50,6 +59,8 @@ static void end_region(struct dstb_copy *copy)
 	if (copy->err) {
 		WARN_ON_ONCE(!kfifo_put(&sync->scrub.again, copy->nr));
 		sync->scrub.failed = true;
+	} else if (region->repair_stopped) {
+		WARN_ON_ONCE(!kfifo_put(&sync->scrub.to_bisect, copy->nr));
 	}
 	spin_lock_irq(&sync->lock);
 	if (dstb_scrub_is_wanted(sync))
@@ -64,7 +75,6 @@ static void end_region(struct dstb_copy *copy)
 /* Before its resync, a region would be skipped, or would differ for no fault of a disk. */
 static int begin_region(struct dstb_copy *copy)
 {
-	copy->repair_end = get_jiffies_64() + DSTB_MAX_LOCKED;
 	return dstb_resync_awaits(copy->sync, copy->nr) ? -EAGAIN : 0;
 }
 
@@ -146,6 +156,7 @@ static void take_order(struct dstb_sync *sync)
 	dstb_copies_finish(sync);
 	memset(&sync->scrub, 0, sizeof(sync->scrub));
 	INIT_KFIFO(sync->scrub.again);
+	INIT_KFIFO(sync->scrub.to_bisect);
 	guard(spinlock_irq)(&sync->lock);
 	sync->scrub.order = sync->order;
 }
@@ -169,6 +180,40 @@ static bool start_region(struct dstb_sync *sync)
 	return true;
 }
 
+/* Scrubs the next range of region @nr, which is the first one to bisect. */
+static enum dstb_step bisect_step(struct dstb_sync *sync, u32 nr)
+{
+	struct dstb_scrub_copy range = { .copy = { .sync = sync, .kind = &scrub_kind, .nr = nr } };
+	struct dstb_scrub *scrub = &sync->scrub;
+	u64 size = BIT_ULL(sync->wi->shift), length = scrub->length ?: size / 2;
+	u64 address = nr * size + scrub->offset;
+
+	dstb_copies_finish(sync);
+	/* The volume may have shrunk. */
+	if (nr < sync->wi->nr_regions)
+		dstb_copy_locked(&range.copy, address, address + length);
+	dstb_copiers_drain(sync);
+	if (length == DSTB_PART)
+		range.repair_stopped = false;
+	scoped_guard(spinlock_irq, &sync->lock) {
+		if (dstb_scrub_is_wanted(sync))
+			count_errors(&sync->status, &range);
+		note_findings(sync);
+	}
+	if (range.copy.err)
+		return DSTB_STEP_LATER;
+	if (range.repair_stopped) {
+		scrub->length = length / 2;
+		return DSTB_STEP_MORE;
+	}
+	/* Next comes the second half of the smallest range whose first half is done. */
+	scrub->offset = (scrub->offset + length) & (size - 1);
+	scrub->length = scrub->offset & -scrub->offset;
+	if (!scrub->offset)
+		kfifo_skip(&scrub->to_bisect);
+	return DSTB_STEP_MORE;
+}
+
 static enum dstb_urgency scrub_urgency(struct dstb_sync *sync)
 {
 	return READ_ONCE(sync->scrubbing) && !dstb_setting(sync->set, DST_SET_PAUSED) ?
@@ -178,6 +223,7 @@ static enum dstb_urgency scrub_urgency(struct dstb_sync *sync)
 static enum dstb_step scrub_step(struct dstb_sync *sync)
 {
 	struct dstb_scrub *scrub = &sync->scrub;
+	u32 nr;
 
 	take_order(sync);
 	if (scrub->failed) {
@@ -185,6 +231,8 @@ static enum dstb_step scrub_step(struct dstb_sync *sync)
 		scrub->failed = false;
 		return DSTB_STEP_LATER;
 	}
+	if (kfifo_peek(&scrub->to_bisect, &nr))
+		return bisect_step(sync, nr);
 	if (kfifo_is_empty(&scrub->again) &&
 	    dstb_restore_lost_next(sync, &scrub->next_lost, (scrub->next + 1ULL) << sync->wi->shift,
 				   true))
@@ -194,7 +242,7 @@ static enum dstb_step scrub_step(struct dstb_sync *sync)
 	/* The result does not wait for the operator's limit. */
 	if (scrub->next >= sync->wi->nr_regions) {
 		dstb_copies_finish(sync);
-		if (kfifo_is_empty(&scrub->again))
+		if (kfifo_is_empty(&scrub->again) && kfifo_is_empty(&scrub->to_bisect))
 			finish_scrub(sync);
 	}
 	return DSTB_STEP_MORE;

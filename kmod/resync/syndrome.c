@@ -17,6 +17,7 @@
  * @corrected:	those that were overwritten
  * @missed:	a row was not compared on all holders
  * @unreadable:	a row has too few shards, and that is news
+ * @repair_stopped: such a row has kept the repair of a holder from the later rows
  * @compared:	a bit for each row that had a spare shard
  * @holder_unread: a bit for each one whose wrong shard may be on a sector holder that was not read
  * @mismatched_rows: a bit for each one whose shards still disagree
@@ -30,6 +31,7 @@ struct findings {
 	u32 corrected;
 	bool missed;
 	bool unreadable;
+	bool repair_stopped;
 	DECLARE_BITMAP(compared, DSTB_MAX_ROWS);
 	DECLARE_BITMAP(holder_unread, DSTB_MAX_ROWS);
 	DECLARE_BITMAP(mismatched_rows, DSTB_MAX_ROWS);
@@ -168,6 +170,20 @@ static int note_mismatches(const struct findings *f)
 	       sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
 }
 
+static int repair_bad_sectors(struct findings *f)
+{
+	u32 leg;
+	int err;
+
+	for_each_set_bit(leg, &f->bad, f->h.entry.nr) {
+		err = dstb_run_read_leg(f->copier, leg, f->copier->to);
+		if (err == -EAGAIN)
+			return err;
+		f->repair_stopped |= err == -EIO;
+	}
+	return 0;
+}
+
 static void report(const struct findings *f)
 {
 	struct dstb_scrub_copy *region = container_of(f->copier->copy, typeof(*region), copy);
@@ -177,6 +193,7 @@ static void report(const struct findings *f)
 	region->corrected += f->corrected;
 	region->missed |= f->missed;
 	region->unreadable |= f->unreadable;
+	region->repair_stopped |= f->repair_stopped;
 }
 
 /*
@@ -204,7 +221,6 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 	struct dstb_sync *sync = copier->sync;
 	unsigned long left;
 	int err = 0;
-	u32 i;
 
 	if (dstb_journal_refusal(sync->path->parity, WRITE))
 		return -EAGAIN;
@@ -219,9 +235,7 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 	if (err)
 		bitmap_zero(f.compared, DSTB_MAX_ROWS);
 	err = note_mismatches(&f) ?: err;
-	for_each_set_bit(i, &f.bad, f.h.entry.nr)
-		if (!err && dstb_run_read_leg(copier, i, copier->to) == -EAGAIN)
-			err = -EAGAIN;
+	err = err ?: repair_bad_sectors(&f);
 	if (!err && f.unreadable)
 		dstb_suspect_mark(sync->wi, dstb_region_extent(sync->wi, copier->nr));
 	report(&f);

@@ -56,8 +56,8 @@ static int compare(struct run *run, bool repair_unreadable)
 {
 	u32 nr = run->place->nr_sectors, leg;
 	void *buf = run->copier->from;
-	int err, unreadable = 0;
 	bool differ = false;
+	int err;
 
 	for_each_copy(leg, run) {
 		err = repair_unreadable ? read_copy(run, leg, buf) :
@@ -66,17 +66,13 @@ static int compare(struct run *run, bool repair_unreadable)
 			run->legs &= ~BIT(leg);
 			continue;
 		}
-		if (err == -EIO && dstb_copy_repairs_on(run->copier->copy)) {
-			unreadable = err;
-			continue;
-		}
 		if (err)
 			return err;
 		differ = differ || (buf == run->copier->to &&
 				    memcmp(run->copier->from, buf, nr << SECTOR_SHIFT));
 		buf = run->copier->to;
 	}
-	return unreadable ?: differ;
+	return differ;
 }
 
 /* Puts the only data that can have a majority into copier->from, for each sector. */
@@ -297,5 +293,6 @@ int dstb_scrub_run(struct dstb_copier *copier)
 	guard(spinlock_irq)(&sync->lock);
 	run.region->missed |= hweight_long(run.legs) < place->nr_legs;
 	run.region->unreadable |= err == -EIO;
+	run.region->repair_stopped |= err == -EIO && hweight_long(all) > 1;
 	return err == -EIO ? 0 : err;
 }

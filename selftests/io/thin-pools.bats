@@ -158,13 +158,13 @@ provision() {
 	volume_is v scrub_errors 0
 }
 
-# bad_block N MIB: the sector at that MiB of v becomes unreadable on disk N
-bad_block() {
-	local sector
-	sector=$(perl -e 'open F, $ARGV[0]; seek F, $ARGV[2], 0; read F, $want, 512; open D, $ARGV[1];
-		for ($n = 0; read(D, $has, 512); $n++) { print $n and exit if $has eq $want }' "$old" "/dev/sim$1" $(($2 << 20)))
-	sim "$1" bad "$sector" 1
+# disk_sectors N SECTOR...: prints where disk N has these sectors of v
+disk_sectors() {
+	perl -e 'open F, shift; open D, shift; for (@ARGV) { seek F, $_ * 512, 0; read F, $data, 512; $wanted{$data} = 1 }
+		for ($n = 0; %wanted && read(D, $has, 512); $n++) { print "$n\n" if delete $wanted{$has} }' "$old" "/dev/sim$1" "${@:2}"
 }
+# bad_block N MIB: the sector at that MiB of v becomes unreadable on disk N
+bad_block() { sim "$1" bad "$(disk_sectors "$1" $(($2 << 11)))" 1; }
 
 @test "under a snapshot, a bad sector is repaired after a scrub, a read or a write has met it" {
 	dmesg_allow 'medium error|I/O error|dm_kcopyd|device-mapper'
@@ -184,6 +184,37 @@ bad_block() {
 	dd if="$old" of=/dev/dst/v bs=4k skip=$(((9 << 8) + 1)) seek=$(((9 << 8) + 1)) count=1 oflag=direct status=none
 	in_sync v 30
 	for n in 0 1; do got "$old" "/dev/mapper/thin$n"; done
+}
+
+# same_block N SECTOR: copy N has the block of $old with that sector
+same_block() {
+	dd if="/dev/mapper/thin$1" bs=4k skip=$((256 + $2 / 8)) count=1 iflag=direct status=none |
+		cmp - <(dd if="$old" bs=4k skip=$(($2 / 8)) count=1 status=none)
+}
+# scrub_beside_unreadable [COMMAND]: sector 6144 is bad on both copies. Each has another bad sector in that chunk, and in a later one
+scrub_beside_unreadable() {
+	local n sector
+	dmesg_allow 'medium error|I/O error|dm_kcopyd|device-mapper'
+	thin_pair
+	put "$old" /dev/dst/v
+	quiet v
+	"$@"
+	for n in 0 1; do
+		for sector in $(disk_sectors $n 6144 $((6176 + 16 * n)) $((7000 + 256 * n))); do sim $n bad "$sector" 1; done
+	done
+	not dstctl volume scrub v --wait
+	equal states "$(dstctl node show v --json | jq -c 'map([.state, .outages])')" '[["in-sync",0],["in-sync",0]]'
+	for n in 0 1; do same_block $n $((7000 + 256 * n)); done
+	retry 60 status_says "sector 6144"
+}
+
+@test "a scrub repairs the bad sectors in the chunk of a sector that no copy can read" {
+	scrub_beside_unreadable
+	for n in 0 1; do same_block $n $((6176 + 16 * n)); done
+}
+
+@test "under a snapshot, it repairs the other chunks, and fails no node" {
+	scrub_beside_unreadable snapshots
 }
 
 @test "a thin disk that fails one write after the other does not keep returning" {

@@ -226,3 +226,13 @@ lose() {
 	soon 300 not reads 4096
 	returns 600
 }
+
+@test "a scrub repairs a shard after a row that it can't rebuild, on disks that retry for seconds" {
+	local n
+	coded 2 1 3
+	for n in 0 1 2; do sim $n retry 2000; done
+	for n in 0 1; do spoil_shard 64 $n bad; done
+	spoil_shard 320 0 bad
+	not dstctl volume scrub v --wait
+	dd if="/sys/kernel/debug/simdisk/$node/contents" of=/dev/null skip="$at" count=8 status=none
+}

@@ -123,29 +123,42 @@ healthy() { dstctl status v > /dev/null; }
 	retry 25 healthy
 }
 
-@test "a scrub repairs the bad sectors of each copy around a sector that no copy can read" {
+# has_block DISK NUMBER: the disk has that block of 4 KiB of $old
+has_block() {
+	dd if="/dev/sim$1" bs=4k skip=$((256 + $2)) count=1 iflag=direct status=none | cmp - <(dd if="$old" bs=4k skip="$2" count=1 status=none)
+}
+# repairs_around [COMMAND...]: the command of the disks comes first. Each copy has bad sectors before and after an unreadable one
+repairs_around() {
+	local nr sector
 	on_sims mirror 2
-	for nr in 0 1; do simdisk $nr delay 0 0; done
-	for nr in 0 1; do bad $nr 801; bad $nr $((100 + 16 * nr)); bad $nr $((1500 + 16 * nr)); done
+	for nr in 0 1; do
+		simdisk $nr "$@"
+		bad $nr 801
+		for sector in 100 808 1500; do bad $nr $((sector + 16 * nr)); done
+	done
 	not dstctl volume scrub v --wait
 	for nr in 0 1; do
-		for block in $((12 + 2 * nr)) $((187 + 2 * nr)); do
-			dd if=/dev/sim$nr bs=4k skip=$((256 + block)) count=1 iflag=direct status=none |
-				cmp - <(dd if="$old" bs=4k skip=$block count=1 status=none)
-		done
+		for sector in 100 808 1500; do has_block $nr $((sector / 8 + 2 * nr)); done
 	done
 	not reads $((800 * 512))
 }
 
-@test "on disks that retry for seconds, a second scrub repairs them after the unreadable sector is written" {
-	on_sims mirror 2
-	for nr in 0 1; do simdisk $nr retry 2000; bad $nr 801; bad $nr $((1500 + 16 * nr)); done
+@test "a scrub repairs the bad sectors of each copy around a sector that no copy can read" {
+	repairs_around delay 0 0
+}
+
+@test "it does so on disks that retry for seconds" {
+	repairs_around retry 2000
+}
+
+@test "a scrub finds and counts once the differences around a sector that no copy can read" {
+	on_sims mirror 3
+	for nr in 0 1 2; do bad $nr 801; done
+	for sector in 100 1500 3000; do simdisk 1 garble $((2048 + sector)); done
 	not dstctl volume scrub v --wait
-	sleep 120
-	status_says "sector 801"
-	dd if="$old" of=/dev/dst/v bs=4k skip=100 seek=100 count=1 oflag=direct conv=notrunc status=none
-	dstctl volume scrub v --wait
-	for nr in 0 1; do got "$old" /dev/sim$nr; done
+	volume_is v scrub_errors $((3 * 512))
+	not dstctl volume scrub v --repair --wait
+	for sector in 100 1500 3000; do has_block 1 $((sector / 8)); done
 }
 
 @test "a scrub of a large area that no copy can read holds up writes only for seconds" {
