@@ -69,6 +69,55 @@ static bool has_lost(const struct damage *d, u32 at, u32 len)
 			     &is_lost) < len || is_lost;
 }
 
+/* The last extents may reach beyond the volume. Returns true if a part does so. */
+static bool ends_beyond(const struct damage *d, u32 at, u32 len)
+{
+	const struct dstb_geometry *geo = &d->sync->set->map.geo;
+
+	return dstb_sector_of(geo, d->sector + at + len - 1) >= geo->capacity;
+}
+
+/* Returns a bit for each copy that has the region. */
+static unsigned long current_legs(const struct damage *d)
+{
+	unsigned long legs = 0;
+	u32 i;
+
+	for (i = 0; i < d->place->nr_legs; i++)
+		if (dstb_node_has_region(node_of(d, i), d->nr))
+			legs |= BIT(i);
+	return legs;
+}
+
+/*
+ * A repair from copy @source repeats the vote of that copy. So it must know of differences: this
+ * compares @buf, at most a part, with the copies after @source. Returns 0 or -EAGAIN.
+ */
+static int compare_sources(const struct damage *d, u32 source, u32 at, u32 len, const void *buf)
+{
+	u32 step = min(len, block_sectors(d)), leg = source + 1, i;
+	unsigned long legs = current_legs(d);
+	void *other = d->copier->part;
+
+	for_each_set_bit_from(leg, &legs, d->place->nr_legs) {
+		if (leg == d->leg || read_part(d, leg, at, len, other))
+			continue;
+		for (i = 0; i < len; i += step) {
+			if (!memcmp(buf + (i << SECTOR_SHIFT), other + (i << SECTOR_SHIFT),
+				    step << SECTOR_SHIFT) || ends_beyond(d, at + i, step))
+				continue;
+			if (!dstb_sync_is_valid(d->copier))
+				return -EAGAIN;
+			dstb_sync_note_differences(d->sync, block_sectors(d));
+			if (!dstb_run_note_mismatch(d->copier, legs, at + i,
+						    DST_DISK_EXTENT_MAYBE_WRONG) ||
+			    !d->sync->ops->commit_lost(d->sync->set))
+				return -EAGAIN;
+		}
+	}
+	return 0;
+}
+
 /* Reads another copy. Returns -EIO if all are unreadable, or -EAGAIN if one is disconnected. */
 static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 {
@@ -81,6 +130,9 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (i == d->leg || !dstb_node_has_region(node_of(d, i), d->nr))
 			continue;
 		err = read_part(d, i, at, len, buf);
+		if (!err && d->repair && !d->whole && !may_differ(d->sync, d->sector) &&
+		    compare_sources(d, i, at, len, buf))
+			return -EAGAIN;
 		if (!err)
 			return dstb_sync_is_valid(d->copier) ? 0 : -EAGAIN;
 		if (err == -EAGAIN)
@@ -148,14 +200,6 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	}
 	d->repaired += len;
 	return 0;
-}
-
-/* The last extents may reach beyond the volume. Returns true if a part does so. */
-static bool ends_beyond(const struct damage *d, u32 at, u32 len)
-{
-	const struct dstb_geometry *geo = &d->sync->set->map.geo;
-
-	return dstb_sector_of(geo, d->sector + at + len - 1) >= geo->capacity;
 }
 
 /* Returns true if there are other copies, and all disks can read less than a block. */

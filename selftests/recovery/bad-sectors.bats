@@ -161,6 +161,46 @@ repairs_around() {
 	for sector in 100 1500 3000; do has_block 1 $((sector / 8)); done
 }
 
+# wrong_source: sector 1500 is bad on copy 0, and silently wrong on copy 1, from which a repair takes it
+wrong_source() {
+	on_sims mirror 3
+	bad 0 1500
+	simdisk 1 garble $((2048 + 1500))
+}
+# keeps_good_version: a majority does not overwrite copy 2, and the operator can name it
+keeps_good_version() {
+	status_says "differ"
+	not dstctl volume scrub v --repair --wait
+	has_block 2 187
+	not healthy
+	# A copy that can't be read is repaired only when the other copies agree.
+	dstctl volume scrub v --repair --source 2 --accept-data-loss --wait ||
+		dstctl volume scrub v --repair --source 2 --accept-data-loss --wait
+	for nr in 0 1 2; do got "$old" /dev/sim$nr; done
+	retry 30 healthy
+}
+
+@test "the repair after a read gives no majority to a wrong copy, and a resync keeps the good one" {
+	wrong_source
+	for nr in 1 2; do simdisk $nr delay 30000 30000; done
+	for _ in {1..100}; do reads $((1496 * 512)); done
+	retry 30 readable 0 1500
+	dstctl node suspend v 2
+	dd if="$old" of=/dev/dst/v bs=4k skip=186 seek=186 count=1 oflag=direct conv=notrunc status=none
+	dstctl node resume v 2
+	in_sync v
+	keeps_good_version
+}
+
+@test "the repairs beside a sector that no copy can read give no majority to a wrong copy" {
+	wrong_source
+	for nr in 0 1 2; do bad $nr 801; done
+	not dstctl volume scrub v --wait
+	dd if="$old" of=/dev/dst/v bs=4k skip=100 seek=100 count=1 oflag=direct conv=notrunc status=none
+	sleep 120
+	keeps_good_version
+}
+
 @test "a scrub of a large area that no copy can read holds up writes only for seconds" {
 	on_sims mirror 3
 	for nr in 0 1 2; do simdisk $nr retry 100; simdisk $nr bad $((2048 + 800)) 512; done
