@@ -216,27 +216,6 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 	return err;
 }
 
-/*
- * Adds a node that gets all extents of @old, which is leaving afterwards. It has a number of its
- * own, and the index of @old in the end. The caller holds the control_lock.
- */
-int dstb_node_add_successor(struct dstb_node *old, const struct dstb_location *cfg,
-			    bool overwrite, struct dstb_effect *effect,
-			    struct dstb_errmsg *errmsg)
-{
-	struct dstb_node_config *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
-	struct dstb_volume *vol = dstb_volume_of(&old->set->client);
-
-	if (!new)
-		return -ENOMEM;
-	if (old->config.leaving)
-		return dstb_error(errmsg, -EALREADY, "node %u is leaving already", old->number);
-	new->at = *cfg;
-	new->settings.weight = old->config.weight;
-	new->settings.zone = old->config.zone;
-	return add_node(vol, new, old, overwrite, effect, errmsg);
-}
-
 /* ---- removing ---- */
 
 /*
@@ -500,6 +479,53 @@ int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *ef
 	err = dstb_change_end(&c, err);
 	mutex_unlock(&vol->control_lock);
 	return err;
+}
+
+/* A witness has no data to move. So it leaves as soon as its successor, node @number, works. */
+static int remove_replaced_witness(struct dstb_node *old, u32 number, struct dstb_effect *effect,
+				   struct dstb_errmsg *errmsg)
+{
+	struct dstb_volume *vol = dstb_volume_of(&old->set->client);
+	struct dstb_errmsg ignored = {};
+	struct dstb_change c;
+
+	dstb_change_begin(&c, vol, effect, &ignored);
+	c.leaves = old;
+	if (dstb_node_is_ready(dstb_nodes_find(&vol->set, number)))
+		dstb_change_end(&c, remove_node(&c, false));
+	if (c.made)
+		return 0;
+	return dstb_error(errmsg, -EAGAIN,
+			  "the new witness is node %u, but node %u can't leave now. Remove it when all nodes are connected",
+			  number, old->number);
+}
+
+/*
+ * Adds a node that gets all extents of @old, which is leaving afterwards. It has a number of its
+ * own, and the index of @old in the end. The caller holds the control_lock. If @old is a witness,
+ * it is freed when this succeeds, except in a dry run.
+ */
+int dstb_node_add_successor(struct dstb_node *old, const struct dstb_location *cfg,
+			    bool overwrite, struct dstb_effect *effect,
+			    struct dstb_errmsg *errmsg)
+{
+	struct dstb_node_config *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
+	struct dstb_volume *vol = dstb_volume_of(&old->set->client);
+	u32 number = dstb_table_free_number(vol);
+	int err;
+
+	if (!new)
+		return -ENOMEM;
+	if (old->config.leaving)
+		return dstb_error(errmsg, -EALREADY, "node %u is leaving already", old->number);
+	new->at = *cfg;
+	new->settings.weight = old->config.weight;
+	new->settings.zone = old->config.zone;
+	new->settings.witness = old->config.witness;
+	err = add_node(vol, new, old, overwrite, effect, errmsg);
+	if (err || !old->config.witness || effect->dry_run)
+		return err;
+	return remove_replaced_witness(old, number, effect, errmsg);
 }
 
 static bool is_covered(struct dstb_node_set *set, u32 i)

@@ -106,6 +106,12 @@ static bool is_working_copy(const struct dstb_node *node)
 	       node->set->map.used[node->index];
 }
 
+/* Returns true if a node stays until its successor is complete. */
+static bool awaits_successor(const struct dstb_node *node)
+{
+	return node->config.witness ? dstb_node_is_ready(node) : is_working_copy(node);
+}
+
 /* Returns true if a node fails its heartbeats, and no record can be committed without it. */
 static bool blocks_commits(const struct dstb_node *node)
 {
@@ -133,15 +139,15 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 	err = dstb_check_location(vol, node, cfg, errmsg);
 	if (err || (!overwrite && !effect->dry_run && try_relocate(node, cfg)))
 		return err;
-	/* A witness leaves at once. An idle volume may not know that another disk has died. */
-	if (is_working_copy(node) || (node->config.witness && dstb_node_is_ready(node)))
+	/* An idle volume may not know that a disk has died. */
+	if (awaits_successor(node))
 		dstb_heartbeat_all(node->set);
 	if (is_working_copy(node) && blocks_commits(node))
 		return dstb_advise(errmsg, -EIO, DST_ADVICE_STATUS,
 				   "node %u has the last copy, and its disk fails writes, so it can't store the change",
 				   node->number);
 	/* A disk can't be its own successor. */
-	if (is_working_copy(node) && !dstb_check_location(vol, NULL, cfg, NULL))
+	if (awaits_successor(node) && !dstb_check_location(vol, NULL, cfg, NULL))
 		return dstb_node_add_successor(node, cfg, overwrite, effect, errmsg);
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(errmsg, -EINVAL,
@@ -187,7 +193,8 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
  * @effect:	of the command
  * @errmsg:	gets the error message
  *
- * After a failure the node keeps its old disk, except with -EINPROGRESS.
+ * After a failure the node keeps its old disk, except with -EINPROGRESS. A witness may have got a
+ * successor, and then @errmsg says so.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.

@@ -98,3 +98,32 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 		equal layout "$(layout a)" "$before"
 	done
 }
+
+# witness_move_outlasts ARGUMENT...: a, the primary, dies while that command moves the witness from w to c. A repetition ends the move
+witness_move_outlasts() {
+	pools a b c w
+	pair
+	fill a
+	echo 1000 > "/sys/kernel/debug/dst/faults/$(basename "$(device a)")/commit_before_ms"
+	background not on b "$@"
+	retry 60 has_two_witnesses
+	crash a
+	wait "$background"
+	becomes b primary 60
+	intact b
+	restore a
+	retry 60 healthy b
+	equal copies "$(holders)" "a b c w"
+	on b "$@"
+	equal copies "$(holders)" "a b c"
+	all_well a b c
+}
+has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and .state == "in-sync")) | length')" = 2 ]; }
+
+@test "a standby takes over while the witness is replaced, and a repetition removes the old witness" {
+	witness_move_outlasts node replace v 2 --on c
+}
+
+@test "the same holds for the evacuation of the witness" {
+	witness_move_outlasts machine evacuate w --to c
+}

@@ -43,11 +43,12 @@ at_each_commit() {
 takes_a_write() { background writes $((2 << 20)) && retry 60 has_ended "$background" && wait "$background"; }
 erase_host() { unexport_host "$1" && dd if=/dev/zero of="/dev/d$1" bs=1M count=16 oflag=direct status=none && export_host "$1"; }
 lose_host_1() { cut_host 1 && let_go; }
-# lose_primary: the primary dies together with h0, and another machine assembles v. h3 may not be a member.
+# lose_primary: the primary dies together with h0, and another machine assembles v. h3, or else h2, may not be a member.
 lose_primary() {
 	cut_and_crash
 	cut_host 0
-	again v --takeover "${where[@]}" || again v --takeover "${where[@]:0:3}"
+	again v --takeover "${where[@]}" || again v --takeover "${where[@]:0:3}" ||
+		again v --takeover "${where[@]:0:2}" "${where[3]}"
 }
 
 @test "one of three machines fails while another one is removed" {
@@ -152,6 +153,13 @@ lose_primary() {
 	hosts 4 16
 	made_of=(--policy mirror "${where[@]}")
 	at_each_commit lose_primary dstctl node remove v 3
+}
+
+@test "the primary dies while the witness is replaced" {
+	policies mirror
+	hosts 4 16
+	made_of=(--policy mirror "${where[@]:0:2}" --witness "${where[2]}")
+	at_each_commit lose_primary dstctl node replace v 2 "${where[3]}"
 }
 
 @test "the primary dies while a fourth machine is added" {

@@ -64,7 +64,8 @@ struct dst_node_replace_opts {
  *
  * Return: 0 or a negative errno. After an error the volume has its old node: DST uses it again if
  * it was in use, otherwise it is suspended. With @opts->same_disk, -EMEDIUMTYPE means another disk,
- * and -EALREADY that the node is in service or has that address.
+ * and -EALREADY that the node is in service or has that address. If a witness can't leave after its
+ * successor has joined, the volume keeps both, and the error message says so.
  */
 int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t number,
 		      const char *where, const struct dst_node_replace_opts *opts);

@@ -299,11 +299,12 @@ static int begin(struct evacuation *e, struct move *move)
 static struct machine *find_begun(struct evacuation *e)
 {
 	const json_t *node = node_on(&e->vol, e->from), *copy;
+	bool may_have_successor = json_flag(node, "leaving") || json_flag(node, "witness");
 	struct machine *m;
 
 	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
 		copy = m != e->from && node_on(&e->vol, m) ? copy_on(&e->vol, m) : NULL;
-		if ((json_flag(node, "leaving") && json_is(copy, "replaces", number_of(node))) ||
+		if ((may_have_successor && json_is(copy, "replaces", number_of(node))) ||
 		    (!node && json_is(copy, "evacuates", tag_value(e))))
 			return m;
 	}
@@ -313,7 +314,7 @@ static struct machine *find_begun(struct evacuation *e)
 static int move_node(struct evacuation *e)
 {
 	struct pooled *vol = &e->vol;
-	struct move move = { .vol = vol, .to = find_begun(e) };
+	struct move move = { .vol = vol, .to = find_begun(e), .old = node_on(vol, e->from) };
 
 	if (!move.to && begin(e, &move))
 		return EXIT_REFUSED;

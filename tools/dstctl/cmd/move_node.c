@@ -434,6 +434,17 @@ int move_begin(const struct move *move)
 	return EXIT_REFUSED;
 }
 
+/* A volume has both witnesses if it was interrupted while it replaced one. */
+static int remove_old_witness(const struct move *move)
+{
+	struct pooled *vol = move->vol;
+	const json_t *old = move->old ? json_node(vol->volume, json_number(move->old, "index")) :
+					NULL;
+
+	return json_flag(old, "witness") && !is_on(vol, old, move->to) &&
+	       remove_node(vol, old, false);
+}
+
 /* Waits until the new node has all data, and gives its machine its role. This can be repeated. */
 int move_complete(const struct move *move)
 {
@@ -441,7 +452,7 @@ int move_complete(const struct move *move)
 
 	if (machine_run(&vol->cluster, move->to,
 			WORDS("copy", "set", vol->copy, "--tag=state=ready")) ||
-	    lock_when_complete(vol, move->to) ||
+	    lock_when_complete(vol, move->to) || remove_old_witness(move) ||
 	    keep_startable(vol, move->to == vol->primary, NULL))
 		return EXIT_REFUSED;
 	return !move->returns && (stand_by(vol, move->to) || take_first_snapshot(vol, move->to));

@@ -137,6 +137,7 @@ static int begin_replacement(struct move *move, uint64_t number)
 	struct pooled *vol = move->vol;
 	const json_t *node = json_node(vol->volume, number), *copy = copy_on(vol, move->to);
 
+	move->old = node;
 	if (node_on(vol, move->to) && json_is(copy, "replaces", vol->ctx->args[1]) &&
 	    !(node == node_on(vol, move->to) && json_flag(copy, "blank") &&
 	      json_is(copy, "state", "new")))
