@@ -164,15 +164,6 @@ static int read_back(const struct damage *d, u32 at, u32 len, const void *buf)
 	return err;
 }
 
-/* Under a snapshot, a sound thin disk fails a write to a part of a chunk with a bad sector. */
-static bool is_within_chunk(const struct damage *d)
-{
-	const struct dstb_node *node = node_of(d, d->leg);
-
-	return dstb_endpoint_provisioning(node->ep) == DST_PROVISIONING_THIN &&
-	       d->place->nr_sectors < dstb_node_chunk(node) && !may_differ(d->sync, d->sector);
-}
-
 /* Overwrites the damaged copy and verifies it. If its disk can't do that, the node fails. */
 static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
@@ -188,7 +179,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
 	/* The caller has the data. The next read that fails here tries again. */
-	if (err == -ENOSPC || (err && is_within_chunk(d)))
+	if (err == -ENOSPC || (err && dstb_run_splits_chunk(d->copier, d->leg)))
 		return 0;
 	if (!err)
 		err = read_back(d, at, len, buf);

@@ -200,6 +200,7 @@ struct dstb_copy_kind {
  * @nr:		the region, or the first one of the extent
  * @to:		the entry whose new holders get the data; NULL if the holders stay
  * @legs:	a bit for each holder that a verification reads
+ * @bisected:	the sectors of its range, if a scrub has cut that out of a region; else 0
  * @list:	in the copies of the worker, until it has seen the result
  * @lock:	of the region
  * @users:	of @lock: running copiers, and the worker while it starts them
@@ -212,6 +213,7 @@ struct dstb_copy {
 	u32 nr;
 	const struct dstb_extent *to;
 	unsigned long legs;
+	u64 bisected;
 	struct list_head list;
 	struct dstb_region_lock lock;
 	atomic_t users;
@@ -260,6 +262,7 @@ struct dstb_scrub {
 	DECLARE_KFIFO(to_bisect, u32, 2 * DSTB_MAX_COPIERS);	/* those with a stopped repair */
 	u64 offset;			/* of the next range in the first region of @to_bisect */
 	u64 length;			/* of that range; 0 for half of the region */
+	u64 left_out;			/* the sectors just before it that were left out */
 };
 
 /* The scrub of a region, or of a range in it. Its copiers change the findings under sync->lock. */
@@ -369,6 +372,7 @@ void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
 bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags);
+bool dstb_run_splits_chunk(const struct dstb_copier *copier, u32 leg);
 bool dstb_run_note_mismatch(struct dstb_copier *copier, unsigned long legs, u32 at, u8 flags);
 void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors);
 bool dstb_sync_knows_differences(struct dstb_sync *sync);

@@ -232,6 +232,18 @@ bool dstb_sync_knows_differences(struct dstb_sync *sync)
 	return sync->status.last.mismatched || sync->status.errors > sync->status.corrected;
 }
 
+/*
+ * Returns true if a bisection has left less than a chunk of the thin disk of @leg. Under a
+ * snapshot, a write to it may fail for a bad sector elsewhere in the chunk, though the disk works.
+ */
+bool dstb_run_splits_chunk(const struct dstb_copier *copier, u32 leg)
+{
+	const struct dstb_node *node = dstb_run_node(copier, leg);
+
+	return dstb_endpoint_provisioning(node->ep) == DST_PROVISIONING_THIN &&
+	       copier->copy->bisected && copier->copy->bisected < dstb_node_chunk(node);
+}
+
 /* A cache may have the test block of a dead disk. So a read counts only if this write succeeds. */
 bool dstb_run_test_write(struct dstb_copier *copier, u32 leg)
 {

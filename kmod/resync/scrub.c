@@ -3,7 +3,8 @@
  * A scrub compares all regions in order, many at a time, and adds up what vote.c finds in them.
  *
  * The repair of a run stops at data that no holder can read. The scrub then bisects that region,
- * until only the unreadable parts are left out. Writes go on between the ranges.
+ * and leaves out only the unreadable parts. Writes go on between the ranges. Each failed read may
+ * take seconds, so the ranges that are left out grow within a large unreadable area.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -187,14 +188,16 @@ static enum dstb_step bisect_step(struct dstb_sync *sync, u32 nr)
 	struct dstb_scrub *scrub = &sync->scrub;
 	u64 size = BIT_ULL(sync->wi->shift), length = scrub->length ?: size / 2;
 	u64 address = nr * size + scrub->offset;
+	bool is_left_out;
 
 	dstb_copies_finish(sync);
+	range.copy.bisected = length;
 	/* The volume may have shrunk. */
 	if (nr < sync->wi->nr_regions)
 		dstb_copy_locked(&range.copy, address, address + length);
 	dstb_copiers_drain(sync);
-	if (length == DSTB_PART)
-		range.repair_stopped = false;
+	is_left_out = range.repair_stopped && length <= max_t(u64, DSTB_PART, scrub->left_out / 4);
+	range.repair_stopped &= !is_left_out;
 	scoped_guard(spinlock_irq, &sync->lock) {
 		if (dstb_scrub_is_wanted(sync))
 			count_errors(&sync->status, &range);
@@ -209,6 +212,7 @@ static enum dstb_step bisect_step(struct dstb_sync *sync, u32 nr)
 	/* Next comes the second half of the smallest range whose first half is done. */
 	scrub->offset = (scrub->offset + length) & (size - 1);
 	scrub->length = scrub->offset & -scrub->offset;
+	scrub->left_out = is_left_out && scrub->offset ? scrub->left_out + length : 0;
 	if (!scrub->offset)
 		kfifo_skip(&scrub->to_bisect);
 	return DSTB_STEP_MORE;

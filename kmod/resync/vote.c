@@ -152,7 +152,8 @@ static int assess_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 				      DSTB_WRITE_REPAIR)))
 		return -EAGAIN;
 	spin_lock_irq(&sync->lock);
-	if (dstb_scrub_is_wanted(sync))
+	/* A bisection repeats the whole runs that the scrub of their region has counted. */
+	if (dstb_scrub_is_wanted(sync) && run->copier->copy->bisected < dstb_sync_run_sectors(sync))
 		WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
 	spin_unlock_irq(&sync->lock);
 	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",
@@ -234,6 +235,8 @@ static int resolve(const struct run *run)
 	bool repair = sync->scrub.order.repair &&
 		      (source >= 0 || uuid_is_null(&sync->scrub.order.source));
 
+	for_each_copy(leg, run)
+		repair &= !dstb_run_splits_chunk(run->copier, leg);
 	err = source < 0 ? find_candidates(run) : read_copy(run, source, run->copier->from);
 	err = err ?: count_votes(run);
 	for_each_copy(leg, run)

@@ -217,6 +217,20 @@ scrub_beside_unreadable() {
 	scrub_beside_unreadable snapshots
 }
 
+@test "under a snapshot, the repair of a difference in that chunk fails no node" {
+	local n
+	dmesg_allow 'medium error|I/O error|dm_kcopyd|device-mapper'
+	thin_pair
+	put "$old" /dev/dst/v
+	quiet v
+	snapshots
+	sim 1 garble "$(disk_sectors 1 6200)"
+	for n in 0 1; do bad_block $n 3; done
+	not dstctl volume scrub v --repair --source 0 --accept-data-loss --wait
+	equal states "$(dstctl node show v --json | jq -c 'map([.state, .outages])')" '[["in-sync",0],["in-sync",0]]'
+	status_says "512B differ"
+}
+
 @test "a thin disk that fails one write after the other does not keep returning" {
 	dmesg_allow 'medium error|I/O error|dm_kcopyd|device-mapper'
 	thin_pair

@@ -201,6 +201,16 @@ keeps_good_version() {
 	keeps_good_version
 }
 
+@test "a scrub passes a MiB that no copy can read in minutes, on disks that retry for seconds" {
+	on_sims mirror 2
+	for nr in 0 1; do simdisk $nr retry 2000; simdisk $nr bad $((2048 + 2048)) 2048; done
+	bad 1 5000
+	SECONDS=0
+	not dstctl volume scrub v --wait
+	((SECONDS < 1200))
+	has_block 1 625
+}
+
 @test "a scrub of a large area that no copy can read holds up writes only for seconds" {
 	on_sims mirror 3
 	for nr in 0 1 2; do simdisk $nr retry 100; simdisk $nr bad $((2048 + 800)) 512; done
