@@ -77,44 +77,43 @@ static bool ends_beyond(const struct damage *d, u32 at, u32 len)
 	return dstb_sector_of(geo, d->sector + at + len - 1) >= geo->capacity;
 }
 
-/* Returns a bit for each copy that has the region. */
-static unsigned long current_legs(const struct damage *d)
+static bool note_mismatch(const struct damage *d, unsigned long legs, u32 at)
 {
-	unsigned long legs = 0;
-	u32 i;
-
-	for (i = 0; i < d->place->nr_legs; i++)
-		if (dstb_node_has_region(node_of(d, i), d->nr))
-			legs |= BIT(i);
-	return legs;
+	if (!dstb_sync_is_valid(d->copier))
+		return false;
+	dstb_sync_note_differences(d->sync, block_sectors(d));
+	return dstb_run_note_mismatch(d->copier, legs, at, DST_DISK_EXTENT_MAYBE_WRONG) &&
+	       d->sync->ops->commit_lost(d->sync->set);
 }
 
 /*
- * A repair from copy @source repeats the vote of that copy. So it must know of differences: this
- * compares @buf, at most a part, with the copies after @source. Returns 0 or -EAGAIN.
+ * A repair from copy @source repeats the vote of that copy, which must not make a majority. So this
+ * compares @buf, at most a part, with the later copies. It leaves asynchronous copies out, because
+ * writes wait meanwhile. Returns 0 or -EAGAIN.
  */
 static int compare_sources(const struct damage *d, u32 source, u32 at, u32 len, const void *buf)
 {
-	u32 step = min(len, block_sectors(d)), leg = source + 1, i;
-	unsigned long legs = current_legs(d);
+	unsigned long legs = 0, differ = 0;
 	void *other = d->copier->part;
+	u8 agree[DSTB_PART] = {};
+	u32 leg, i;
 
-	for_each_set_bit_from(leg, &legs, d->place->nr_legs) {
-		if (leg == d->leg || read_part(d, leg, at, len, other))
+	for (leg = 0; leg < d->place->nr_legs; leg++) {
+		if (!dstb_node_has_region(node_of(d, leg), d->nr))
 			continue;
-		for (i = 0; i < len; i += step) {
-			if (!memcmp(buf + (i << SECTOR_SHIFT), other + (i << SECTOR_SHIFT),
-				    step << SECTOR_SHIFT) || ends_beyond(d, at + i, step))
-				continue;
-			if (!dstb_sync_is_valid(d->copier))
-				return -EAGAIN;
-			dstb_sync_note_differences(d->sync, block_sectors(d));
-			if (!dstb_run_note_mismatch(d->copier, legs, at + i,
-						    DST_DISK_EXTENT_MAYBE_WRONG) ||
-			    !d->sync->ops->commit_lost(d->sync->set))
-				return -EAGAIN;
-		}
+		legs |= BIT(leg);
+		if (leg <= source || leg == d->leg || read_part(d, leg, at, len, other))
+			continue;
+		for (i = 0; i < len; i++)
+			if (memcmp(buf + i * SECTOR_SIZE, other + i * SECTOR_SIZE, SECTOR_SIZE))
+				differ |= BIT(i);
+			else
+				agree[i]++;
 	}
+	for_each_set_bit(i, &differ, len)
+		if (2 * (agree[i] + 1) <= d->place->nr_legs && !ends_beyond(d, at + i, 1) &&
+		    !note_mismatch(d, legs, at + i))
+			return -EAGAIN;
 	return 0;
 }
 

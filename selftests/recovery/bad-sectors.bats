@@ -167,6 +167,12 @@ wrong_source() {
 	bad 0 1500
 	simdisk 1 garble $((2048 + 1500))
 }
+# read_repairs DISK...: these disks become slow, so that a read meets sector 1500 on copy 0
+read_repairs() {
+	for nr; do simdisk "$nr" delay 30000 30000; done
+	for _ in {1..100}; do reads $((1496 * 512)); done
+	retry 30 readable 0 1500
+}
 # keeps_good_version: a majority does not overwrite copy 2, and the operator can name it
 keeps_good_version() {
 	status_says "differ"
@@ -182,14 +188,41 @@ keeps_good_version() {
 
 @test "the repair after a read gives no majority to a wrong copy, and a resync keeps the good one" {
 	wrong_source
-	for nr in 1 2; do simdisk $nr delay 30000 30000; done
-	for _ in {1..100}; do reads $((1496 * 512)); done
-	retry 30 readable 0 1500
+	read_repairs 1 2
 	dstctl node suspend v 2
 	dd if="$old" of=/dev/dst/v bs=4k skip=186 seek=186 count=1 oflag=direct conv=notrunc status=none
 	dstctl node resume v 2
 	in_sync v
 	keeps_good_version
+}
+
+@test "writes do not wait for an asynchronous copy that is cut off while a bad sector is repaired" {
+	requires module simdisk
+	modprobe simdisk
+	policies sites
+	for nr in 0 1; do simdisk $nr add $((8 * 2048)) 0 && defer simdisk $nr remove; done
+	hosts 1 8
+	volume v --policy sites /dev/sim{0,1},zone=0 "${where[0]},zone=1"
+	patterns 4
+	put "$old" /dev/dst/v
+	retry 60 state_is 2 write-behind
+	sleep 30
+	simdisk 1 delay 30000 30000
+	for _ in {1..100}; do reads $((1496 * 512)); done
+	bad 0 1500
+	cut_link h0 init
+	for _ in {1..20}; do reads $((1496 * 512)) && write_within 2 0; done
+	readable 0 1500
+	restore_link h0 init
+}
+
+@test "a majority that does not need the repaired copy still counts" {
+	on_sims mirror 5
+	bad 0 1500
+	simdisk 4 garble $((2048 + 1500))
+	read_repairs 1 2 3 4
+	dstctl volume scrub v --repair --wait
+	has_block 4 187
 }
 
 @test "the repairs beside a sector that no copy can read give no majority to a wrong copy" {
