@@ -127,3 +127,21 @@ has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and
 @test "the same holds for the evacuation of the witness" {
 	witness_move_outlasts machine evacuate w --to c
 }
+
+@test "the status says how to remove a new witness whose address died with the primary" {
+	pools a b c w
+	pair
+	echo 1000 > "/sys/kernel/debug/dst/faults/$(basename "$(device a)")/commit_before_ms"
+	background not on b node replace v 2 --on c
+	retry 60 grep -qx 1 "/sys/kernel/debug/dst/faults/$(basename "$(device a)")/waiting"
+	sleep 1.5
+	crash a
+	wait "$background"
+	becomes b primary 60
+	restore a
+	sleep 30
+	on b node replace v 2 --on c
+	tells b 'dstctl node remove v 3'
+	on b node remove v 3
+	all_well a b c
+}

@@ -162,6 +162,10 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 		add_advice(problem, "If its disk works, give its path or address");
 		add_command(problem, "dstctl node replace %s %u ITS-DISK", node->volume,
 			    node->index);
+		if (node->witness) {
+			add_advice(problem, "If an interrupted command has added it, remove it");
+			add_command(problem, "dstctl node remove %s %u", node->volume, node->index);
+		}
 		advise_replace(problem, node, "Otherwise replace it");
 	} else if (node->digest_errors) {
 		add_advice(problem, "Check the network cards, cables and switches on the way");
