@@ -271,9 +271,16 @@ bool node_is_removed(struct event *e)
 int volume_resize(struct dst_handle *dst, unsigned int mebibytes, unsigned int unused)
 {
 	DST_OPTS(dst_volume_resize_opts, opts, .size = (u64)mebibytes << 20, .shrink = !!mebibytes);
+	int err;
 
 	(void)unused;
 	stacks_enlarge();
+	err = dst_volume__resize(dst, VOLUME, &opts);
+	if (err != -EBUSY || !strstr(dst_handle__error(dst), "is quiesced") ||
+	    status_of(dst, VOLUME).info.quiesce_ms)
+		return err;
+	/* A quiesce whose time is over lasts until its end is committed. */
+	sleep_until(now() + 10);
 	return dst_volume__resize(dst, VOLUME, &opts);
 }
 
