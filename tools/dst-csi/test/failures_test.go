@@ -249,7 +249,10 @@ func TestLostCopyOfUnusedVolume(t *testing.T) {
 	kill(replicas[0])
 	e.sh("on %s dstctl copy remove %s --accept-data-loss", replicas[0], api.CopyName(c.id, e.volume(c).Spec.UUID))
 	start(replicas[0])
-	e.hasEvent("a", "has lost its replica")
+	e.until(time.Minute, "an idle primary has rebuilt the replica", func() bool {
+		r := e.volume(c).Status.Report
+		return r.Primary != "n5" && r.Health == "healthy" && r.IsInSync(replicas[0])
+	})
 	e.shows(c, "healthy", time.Minute)
 	e.powerOff(replicas[1])
 	e.has(e.use(c, "n5"), records)
