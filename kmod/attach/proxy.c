@@ -39,7 +39,7 @@ static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
 	mode = proxy->mode == DSTB_PROXY_OPEN && at_any_time ? DSTB_PROXY_HOLDS : proxy->mode;
 	if (mode == DSTB_PROXY_HOLDS) {
 		bio_list_add(&proxy->held, bio);
-		proxy->nr_held++;
+		WRITE_ONCE(proxy->nr_held, proxy->nr_held + 1);
 	}
 	spin_unlock_irqrestore(&proxy->lock, flags);
 	if (mode == DSTB_PROXY_FAILS)
@@ -192,7 +192,7 @@ static void held_work_fn(struct work_struct *work)
 
 	spin_lock_irq(&proxy->lock);
 	bio_list_merge_init(&bios, &proxy->held);
-	proxy->nr_held = 0;
+	WRITE_ONCE(proxy->nr_held, 0);
 	spin_unlock_irq(&proxy->lock);
 	while ((bio = bio_list_pop(&bios)))
 		start(proxy, bio);

@@ -31,7 +31,7 @@ bool dstb_io_frozen(struct dstb_io_path *path, struct bio *bio)
 	       (!(bio->bi_opf & REQ_NOWAIT) || dstb_io_fragment_may_wait(path, bio));
 	if (wait) {
 		bio_list_add(&path->held, bio);
-		path->nr_held++;
+		WRITE_ONCE(path->nr_held, path->nr_held + 1);
 	}
 	spin_unlock_irq(&path->lock);
 	if (dead)

@@ -37,7 +37,7 @@ static bool try_hold(struct dstb_io_path *path, struct bio *bio, enum dstb_permi
 	scoped_guard(spinlock_irqsave, &path->lock) {
 		if (!must_not_wait(path, access)) {
 			bio_list_add(&path->held, bio);
-			path->nr_held++;
+			WRITE_ONCE(path->nr_held, path->nr_held + 1);
 			return true;
 		}
 	}

@@ -78,7 +78,7 @@ void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio)
 	dead = path->entry == DSTB_ENTRY_ENDED || path->set->client.dead;
 	if (!dead) {
 		bio_list_add(&path->held, bio);
-		path->nr_held++;
+		WRITE_ONCE(path->nr_held, path->nr_held + 1);
 		dstb_io_kick_held(path);
 	}
 	spin_unlock_irqrestore(&path->lock, flags);

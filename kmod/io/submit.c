@@ -224,9 +224,10 @@ static noinline int want_subextents(struct dstb_io_path *path, const struct bio 
 		return -EAGAIN;
 	dstb_span_init(&span, &map->geo, start, start + min_t(u32, bio_sectors(bio), MAX_WANTED));
 	for (extent = span.first; extent < span.last; extent++) {
+		/* Without the extent lock, the entry is only a hint. The fill reads it again. */
 		subextents = dstb_span_subextents(&span, extent, false) &
-			     ~dstb_map_written(map, extent);
-		if (!subextents || dstb_map_has_lost_subextents(map, extent))
+			     ~data_race(dstb_map_written(map, extent));
+		if (!subextents || data_race(dstb_map_has_lost_subextents(map, extent)))
 			continue;
 		dstb_extent_lock_want(&path->wi->locks, extent, DSTB_LOCK_FILL, subextents);
 		any |= dstb_extent_lock_reason(&path->wi->locks, extent) == DSTB_LOCK_FILL;
@@ -540,7 +541,7 @@ void dstb_io_release_held(struct dstb_io_path *path)
 	atomic_dec(&path->releasing);
 	dstb_wake_var(&path->releasing);
 	spin_lock_irq(&path->lock);
-	path->nr_held -= nr;
+	WRITE_ONCE(path->nr_held, path->nr_held - nr);
 	if (!bio_list_empty(&erases)) {
 		bio_list_merge(&path->erases, &erases);
 		queue_work(path->set->workers->submit, &path->erase_work);
@@ -573,7 +574,7 @@ void dstb_io_return_held(struct dstb_io_path *path, struct bio_list *bios, bool 
 		ended++;
 	}
 	spin_lock_irq(&path->lock);
-	path->nr_held -= ended;
+	WRITE_ONCE(path->nr_held, path->nr_held - ended);
 	bio_list_merge_head(&path->held, &again);
 	spin_unlock_irq(&path->lock);
 	dstb_io_kick_held(path);
