@@ -3,8 +3,8 @@
  * A scrub compares all regions in order, many at a time, and adds up what vote.c finds in them.
  *
  * The repair of a run stops at data that no holder can read. The scrub then bisects that region,
- * and leaves out only the unreadable parts. Writes go on between the ranges. Each failed read may
- * take seconds, so the ranges that are left out grow within a large unreadable area.
+ * to repair the rest. Writes go on between the ranges. Each failed read may take seconds. So within
+ * a large unreadable area, the scrub leaves out ever larger ranges.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -25,7 +25,7 @@ static bool note_findings(struct dstb_sync *sync)
 	return first;
 }
 
-/* A range that has not ended is repeated. That finds its differences again, but not its repairs. */
+/* A failed or bisected range is repeated. That finds its differences again, not its repairs. */
 static void count_errors(struct dstb_scrub_status *status, const struct dstb_scrub_copy *range)
 {
 	status->errors += range->corrected;
