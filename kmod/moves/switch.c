@@ -125,12 +125,18 @@ static void store_stripes(struct dstb_switching *sw)
 {
 	const struct dstb_node *node;
 	struct dstb_switch *s;
+	bool any = false;
 	u64 version;
 	u32 i;
 
-	for (s = sw->all; s < sw->all + sw->nr; s++)
+	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		if (!s->err)
 			mark_stripes(sw->members, s);
+		any |= !s->err;
+	}
+	/* While a disk fails all writes, each try to store the table can encode all of it. */
+	if (!any)
+		return;
 	version = dstb_stripes_store(sw->members->wi);
 	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		for (i = 0; !s->err && has_new_data(sw->members, s) && i < s->to.nr; i++) {

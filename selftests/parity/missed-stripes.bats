@@ -146,3 +146,21 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	soon 60 both 1
 	got "$old" /dev/dst/v
 }
+
+# The zeroes of a first write are whole MiBs. The table is not.
+sectors_beside_zeroes() { awk '{ print $7 % 2048 }' /sys/block/sim1/stat; }
+
+@test "a first write that fails does not send the table to the failing disk again" {
+	local before
+	dmesg_allow 'volume v: '
+	mib=$((4 << 20)) size=4T coded 2 1 3
+	mib=$((4 << 20)) spare 3
+	dstctl volume set v --resync pause
+	dstctl node suspend v 0
+	sim 1 fail 2 1792
+	dstctl node replace v 0 /dev/sim3
+	retry 20 node_is v 0 state syncing
+	before=$(sectors_beside_zeroes)
+	not dd if="$new" of=/dev/dst/v bs=4k seek=$((1 << 20)) count=1 oflag=direct conv=notrunc status=none
+	equal sectors "$(sectors_beside_zeroes)" "$before"
+}
