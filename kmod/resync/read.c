@@ -77,46 +77,6 @@ static bool ends_beyond(const struct damage *d, u32 at, u32 len)
 	return dstb_sector_of(geo, d->sector + at + len - 1) >= geo->capacity;
 }
 
-static bool note_mismatch(const struct damage *d, unsigned long legs, u32 at)
-{
-	if (!dstb_sync_is_valid(d->copier))
-		return false;
-	dstb_sync_note_differences(d->sync, block_sectors(d));
-	return dstb_run_note_mismatch(d->copier, legs, at, DST_DISK_EXTENT_MAYBE_WRONG) &&
-	       d->sync->ops->commit_lost(d->sync->set);
-}
-
-/*
- * A repair from copy @source repeats the vote of that copy, which must not make a majority. So this
- * compares @buf, at most a part, with the later copies. It leaves asynchronous copies out, because
- * writes wait meanwhile. Returns 0 or -EAGAIN.
- */
-static int compare_sources(const struct damage *d, u32 source, u32 at, u32 len, const void *buf)
-{
-	unsigned long legs = 0, differ = 0;
-	void *other = d->copier->part;
-	u8 agree[DSTB_PART] = {};
-	u32 leg, i;
-
-	for (leg = 0; leg < d->place->nr_legs; leg++) {
-		if (!dstb_node_has_region(node_of(d, leg), d->nr))
-			continue;
-		legs |= BIT(leg);
-		if (leg <= source || leg == d->leg || read_part(d, leg, at, len, other))
-			continue;
-		for (i = 0; i < len; i++)
-			if (memcmp(buf + i * SECTOR_SIZE, other + i * SECTOR_SIZE, SECTOR_SIZE))
-				differ |= BIT(i);
-			else
-				agree[i]++;
-	}
-	for_each_set_bit(i, &differ, len)
-		if (2 * (agree[i] + 1) <= d->place->nr_legs && !ends_beyond(d, at + i, 1) &&
-		    !note_mismatch(d, legs, at + i))
-			return -EAGAIN;
-	return 0;
-}
-
 /* Reads another copy. Returns -EIO if all are unreadable, or -EAGAIN if one is disconnected. */
 static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 {
@@ -129,9 +89,6 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (i == d->leg || !dstb_node_has_region(node_of(d, i), d->nr))
 			continue;
 		err = read_part(d, i, at, len, buf);
-		if (!err && d->repair && !d->whole && !may_differ(d->sync, d->sector) &&
-		    compare_sources(d, i, at, len, buf))
-			return -EAGAIN;
 		if (!err)
 			return dstb_sync_is_valid(d->copier) ? 0 : -EAGAIN;
 		if (err == -EAGAIN)

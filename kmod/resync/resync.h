@@ -373,7 +373,6 @@ bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
 bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags);
 bool dstb_run_splits_chunk(const struct dstb_copier *copier, u32 leg);
-bool dstb_run_note_mismatch(struct dstb_copier *copier, unsigned long legs, u32 at, u8 flags);
 void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors);
 bool dstb_sync_knows_differences(struct dstb_sync *sync);
 bool dstb_run_test_write(struct dstb_copier *copier, u32 leg);

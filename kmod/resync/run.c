@@ -199,25 +199,6 @@ bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 	return flags == before || sync->ops->commit_suspect(sync->set, extent, flags);
 }
 
-/*
- * Notes that the copies @legs differ in the block with sector @at of a mirrored run, and gives its
- * extent @flags. The caller commits the list. Result and context: see dstb_sync_note_suspect().
- */
-bool dstb_run_note_mismatch(struct dstb_copier *copier, unsigned long legs, u32 at, u8 flags)
-{
-	struct dstb_sync *sync = copier->sync;
-	u32 block = sync->set->map.geo.block_size >> SECTOR_SHIFT;
-	u32 extent = dstb_region_extent(sync->wi, copier->nr);
-
-	if (!dstb_sync_note_suspect(sync, extent, flags))
-		return false;
-	/* An unfinished write may explain the difference. The resync must end that (R3). */
-	return test_bit(copier->nr, sync->wi->unclean) ||
-	       dstb_mismatch_add(sync->wi, &copier->place, legs,
-				 round_down(copier->address + at, block)) ||
-	       dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_OVERFLOW);
-}
-
 /* Tells the operator that @nr_sectors differ, with the next record. Process context. */
 void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors)
 {

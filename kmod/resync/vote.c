@@ -4,6 +4,9 @@
  * is right: that of the copy that the operator has named, or else that of more than half of the
  * copies. Without such a majority the sector is only reported.
  *
+ * A majority can be wrong: a resync or a repair may have copied wrong data before any scrub saw
+ * it. So only the operator orders that a copy is overwritten.
+ *
  * The vote needs two buffers, however many copies there are (Boyer and Moore, "MJRTY", 1991).
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
@@ -199,6 +202,9 @@ static int note_mismatches(const struct run *run, u32 quorum, bool repair)
 {
 	struct dstb_sync *sync = run->sync;
 	u32 block = sync->set->map.geo.block_size >> SECTOR_SHIFT, at;
+	u32 extent = dstb_region_extent(sync->wi, run->nr);
+	/* An unfinished write may explain the difference. The resync must end that (R3). */
+	bool lists = !test_bit(run->nr, sync->wi->unclean);
 	u64 found = 0;
 
 	for (at = 0; at < run->place->nr_sectors; at += block) {
@@ -209,7 +215,11 @@ static int note_mismatches(const struct run *run, u32 quorum, bool repair)
 		}
 		found += block;
 		dstb_sync_note_differences(sync, found);
-		if (!dstb_run_note_mismatch(run->copier, run->current_legs, at, 0))
+		if (!dstb_sync_note_suspect(sync, extent, 0))
+			return -EAGAIN;
+		if (lists &&
+		    !dstb_mismatch_add(sync->wi, run->place, run->current_legs, run->sector + at) &&
+		    !dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_OVERFLOW))
 			return -EAGAIN;
 	}
 	return !READ_ONCE(sync->wi->lost.nr) || sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;

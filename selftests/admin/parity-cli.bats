@@ -174,7 +174,7 @@ rack() {
 	locate 128
 	spoil "$path" "$offset" 4096
 	prints '14M compared, .* were repaired' dstctl volume scrub v --wait
-	status_says "node $node .*wrong data"
+	status_says "node $node .*differed from the other nodes"
 	got "$old" /dev/dst/v
 }
 

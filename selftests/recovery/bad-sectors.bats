@@ -157,81 +157,28 @@ repairs_around() {
 	for sector in 100 1500 3000; do simdisk 1 garble $((2048 + sector)); done
 	not dstctl volume scrub v --wait
 	volume_is v scrub_errors $((3 * 512))
-	not dstctl volume scrub v --repair --wait
+	not dstctl volume scrub v --repair --accept-data-loss --wait
 	for sector in 100 1500 3000; do has_block 1 $((sector / 8)); done
 }
 
-# wrong_source: sector 1500 is bad on copy 0, and silently wrong on copy 1, from which a repair takes it
-wrong_source() {
+@test "a wrong copy that the repair of a bad sector has spread overwrites no good one unless a person accepts that" {
 	on_sims mirror 3
 	bad 0 1500
 	simdisk 1 garble $((2048 + 1500))
-}
-# read_repairs DISK...: these disks become slow, so that a read meets sector 1500 on copy 0
-read_repairs() {
-	for nr; do simdisk "$nr" delay 30000 30000; done
+	for nr in 1 2; do simdisk $nr delay 30000 30000; done
 	for _ in {1..100}; do reads $((1496 * 512)); done
 	retry 30 readable 0 1500
-}
-# keeps_good_version: a majority does not overwrite copy 2, and the operator can name it
-keeps_good_version() {
-	status_says "differ"
-	not dstctl volume scrub v --repair --wait
+	not has_block 0 187
+	not dstctl volume scrub v --wait
+	status_says "MAJORITY CAN BE WRONG"
+	run dstctl volume scrub v --repair --wait
+	[ "$status" = 2 ]
+	[[ $output = *"missing option --accept-data-loss: THE MAJORITY"* ]]
 	has_block 2 187
 	not healthy
-	# A copy that can't be read is repaired only when the other copies agree.
-	dstctl volume scrub v --repair --source 2 --accept-data-loss --wait ||
-		dstctl volume scrub v --repair --source 2 --accept-data-loss --wait
+	dstctl volume scrub v --repair --source 2 --accept-data-loss --wait
 	for nr in 0 1 2; do got "$old" /dev/sim$nr; done
 	retry 30 healthy
-}
-
-@test "the repair after a read gives no majority to a wrong copy, and a resync keeps the good one" {
-	wrong_source
-	read_repairs 1 2
-	dstctl node suspend v 2
-	dd if="$old" of=/dev/dst/v bs=4k skip=186 seek=186 count=1 oflag=direct conv=notrunc status=none
-	dstctl node resume v 2
-	in_sync v
-	keeps_good_version
-}
-
-@test "writes do not wait for an asynchronous copy that is cut off while a bad sector is repaired" {
-	requires module simdisk
-	modprobe simdisk
-	policies sites
-	for nr in 0 1; do simdisk $nr add $((8 * 2048)) 0 && defer simdisk $nr remove; done
-	hosts 1 8
-	volume v --policy sites /dev/sim{0,1},zone=0 "${where[0]},zone=1"
-	patterns 4
-	put "$old" /dev/dst/v
-	retry 60 state_is 2 write-behind
-	sleep 30
-	simdisk 1 delay 30000 30000
-	for _ in {1..100}; do reads $((1496 * 512)); done
-	bad 0 1500
-	cut_link h0 init
-	for _ in {1..20}; do reads $((1496 * 512)) && write_within 2 0; done
-	readable 0 1500
-	restore_link h0 init
-}
-
-@test "a majority that does not need the repaired copy still counts" {
-	on_sims mirror 5
-	bad 0 1500
-	simdisk 4 garble $((2048 + 1500))
-	read_repairs 1 2 3 4
-	dstctl volume scrub v --repair --wait
-	has_block 4 187
-}
-
-@test "the repairs beside a sector that no copy can read give no majority to a wrong copy" {
-	wrong_source
-	for nr in 0 1 2; do bad $nr 801; done
-	not dstctl volume scrub v --wait
-	dd if="$old" of=/dev/dst/v bs=4k skip=100 seek=100 count=1 oflag=direct conv=notrunc status=none
-	sleep 120
-	keeps_good_version
 }
 
 @test "a scrub passes a MiB that no copy can read in minutes, on disks that retry for seconds" {

@@ -272,7 +272,7 @@ heals_around() {
 
 # no_majority: a repair without a source leaves the only right copy, on node 1, alone
 no_majority() {
-	refused "differ" dstctl volume scrub v --repair --wait
+	refused "differ" dstctl volume scrub v --repair --accept-data-loss --wait
 	equal blamed "$(dstctl node show v --json | jq 'map(.wrong) | add')" 0
 	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	got "$old" /dev/dst/v
@@ -309,7 +309,7 @@ misses() {
 }
 # repairs [OPTION...]: after such a repair v has $old on all nodes, and is healthy
 repairs() {
-	dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait
+	dstctl volume scrub v --repair "$@" --accept-data-loss --wait
 	for nr in "${all[@]}"; do got "$old" "$nr"; done
 	in_time volume_is v suspect 0
 	status_says HEALTHY

@@ -37,8 +37,8 @@ load ../lib/members
 	spoil /dev/d1 $((3 << 20)) 512
 	refused "5k differ" dstctl volume scrub v --wait
 	equal wrong "$(dstctl node show v --json | jq -c 'map(.wrong)')" "[4096,512,0]"
-	status_says "node 0 .*: the last scrub has found 4k of wrong data on it"
-	refused "differ" dstctl volume scrub v --wait --repair
+	status_says "node 0 .*: in the last scrub, 4k on it differed from the other nodes"
+	refused "differ" dstctl volume scrub v --wait --repair --accept-data-loss
 	volume_is v mismatched 512
 	dstctl volume scrub v --wait --repair --source 2 --accept-data-loss
 	dstctl status v
@@ -57,7 +57,7 @@ load ../lib/members
 	in_sync v
 	spoil /dev/a 4096 4096
 	dm_hole flaw /dev/b 8 8
-	refused "4k differ" dstctl volume scrub v --wait --repair
+	refused "4k differ" dstctl volume scrub v --wait --repair --accept-data-loss
 	works 1
 	got "$new" /dev/c
 	dm_heal flaw /dev/b
@@ -66,7 +66,7 @@ load ../lib/members
 	# The old disk stays while the copies differ.
 	retry 60 works 2
 	got "$new" /dev/d
-	refused "4k differ" dstctl volume scrub v --wait --repair
+	refused "4k differ" dstctl volume scrub v --wait --repair --accept-data-loss
 	dstctl volume scrub v --wait --repair --source 3 --accept-data-loss
 	in_sync v
 	got "$new" /dev/a

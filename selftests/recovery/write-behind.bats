@@ -635,7 +635,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	dstctl volume scrub v --wait
 	spoil /dev/c 8192 512
 	not dstctl volume scrub v --wait
-	dstctl volume scrub v --repair --wait
+	dstctl volume scrub v --repair --accept-data-loss --wait
 	dstctl node replace v 0 "$(disk n 32)" --wait
 	remote d "$(disk d 32)"
 	dstctl node replace v 2 "dst://$far/d" --wait

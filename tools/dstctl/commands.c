@@ -260,7 +260,7 @@ static const struct option_def volume_wait_options[] = {
 
 static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
-	  .help = "overwrite sectors that differ from the majority. Two parities always do" },
+	  .help = "overwrite sectors that differ from the majority. Two parities need no option" },
 	{ .name = "source",
 	  .arg = "NUMBER",
 	  .help = "with --repair: this copy is right. Needed with two copies; not for parity" },
@@ -268,7 +268,7 @@ static const struct option_def volume_scrub_options[] = {
 	  .arg = "NUMBER",
 	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },
 	{ .name = "accept-data-loss",
-	  .help = "confirms --source or --wrong. Alone: end the warning that data may be wrong" },
+	  .help = "confirms --repair. Alone: end the warning that data may be wrong" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
 	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },

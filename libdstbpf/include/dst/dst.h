@@ -731,7 +731,8 @@ struct dst_volume_scrub_opts {
  * @name:	the volume
  * @opts:	options, or NULL
  *
- * struct dst_volume_info has its progress and result.
+ * struct dst_volume_info has its progress and result. A repair can destroy the last good copy,
+ * because a majority can be wrong. So let a person decide on it.
  *
  * Return: 0 or a negative errno.
  */

@@ -301,15 +301,34 @@ static int scrub_all(const struct context *ctx)
 	return status;
 }
 
+/* Returns what a repair may destroy. Returns NULL if it needs no consent, or will be refused. */
+static const char *risk_of_repair(const struct context *ctx)
+{
+	const json_t *volume;
+	json_t *volumes;
+	bool votes;
+
+	if (option(ctx, "wrong"))
+		return "THE MISMATCHED SECTORS OF THE NAMED NODE ARE OVERWRITTEN";
+	if (option(ctx, "source"))
+		return "THE VERSION THAT YOU DO NOT CHOOSE IS OVERWRITTEN";
+	volumes = running_status(ctx, ctx->args[0]);
+	volume = json_array_get(volumes, 0);
+	votes = !json_number(volume, "data_shards") && json_number(volume, "copies") > 2;
+	json_decref(volumes);
+	return votes ? "THE MAJORITY OVERWRITES THE OTHER COPIES, EVEN IF IT IS WRONG" : NULL;
+}
+
 int volume_scrub(struct context *ctx)
 {
 	bool repair = option(ctx, "repair"), end = option(ctx, "stop");
-	bool chooses = option(ctx, "source") || option(ctx, "wrong");
+	bool consents = option(ctx, "accept-data-loss");
 	struct scrub scrub = { .ctx = ctx };
 	uint64_t source = 0, wrong = 0;
+	const char *risk;
 
 	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end,
-		 .accept = option(ctx, "accept-data-loss") && !chooses);
+		 .accept = consents && !repair);
 	if (!option_number(ctx, "source", 0, 255, &source) ||
 	    !option_number(ctx, "wrong", 0, 255, &wrong))
 		return EXIT_USAGE;
@@ -317,11 +336,6 @@ int volume_scrub(struct context *ctx)
 		return usage_error(ctx, "--source needs --repair");
 	if (option(ctx, "wrong") && !repair)
 		return usage_error(ctx, "--wrong needs --repair");
-	if (chooses && !option(ctx, "accept-data-loss"))
-		return usage_error(ctx, "missing option --accept-data-loss: %s",
-				   option(ctx, "wrong") ?
-				   "THE MISMATCHED SECTORS OF THE NAMED NODE ARE OVERWRITTEN" :
-				   "THE VERSION THAT YOU DO NOT CHOOSE IS OVERWRITTEN");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");
 	if (!ctx->nargs && (end || repair || opts.accept || option(ctx, "wait")))
@@ -330,6 +344,9 @@ int volume_scrub(struct context *ctx)
 		return scrub_all(ctx);
 	if (end && (repair || opts.accept || option(ctx, "wait")))
 		return usage_error(ctx, "--stop can't be combined with other options");
+	risk = repair && !consents ? risk_of_repair(ctx) : NULL;
+	if (risk)
+		return usage_error(ctx, "missing option --accept-data-loss: %s", risk);
 	opts.has_source = option(ctx, "source");
 	opts.source = (uint8_t)source;
 	opts.has_wrong = option(ctx, "wrong");

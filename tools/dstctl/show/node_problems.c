@@ -445,7 +445,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 
 	if (node->wrong) {
 		problem = add_problem(problems, "node-wrong-data",
-				      "node %u (%s): the last scrub has found %s of wrong data on it",
+				      "node %u (%s): in the last scrub, %s on it differed from the other nodes",
 				      node->index, node->where, size_text(node->wrong, size));
 		if (!volume->mismatched)
 			add_advice(problem, "That was repaired, but its disk may be bad");

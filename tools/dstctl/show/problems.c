@@ -504,14 +504,19 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 			   "One version has been copied to another node, so THE DATA MAY BE WRONG even where the copies agree");
 		add_advice(problem, MAYBE_WRONG_ADVICE);
 	} else {
-		if (volume->copies > 2) {
-			add_advice(problem, "Repair them from the majority");
-			add_command(problem, "dstctl volume scrub %s --repair", volume->name);
-		}
-		add_advice(problem,
-			   "Without a majority, read the sectors that " SECTOR_LIST " lists");
+		add_advice(problem, "Read each copy of the sectors that " SECTOR_LIST " lists");
 	}
-	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
+	if (!volume->maybe_wrong && volume->copies > 2) {
+		add_advice(problem,
+			   "A resync may have spread wrong data, so A MAJORITY CAN BE WRONG");
+		add_advice(problem, "If the majority is right, let it overwrite the other copies");
+		add_command(problem, "dstctl volume scrub %s --repair --accept-data-loss",
+			    volume->name);
+		add_advice(problem, "Or name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
+	} else {
+		add_advice(problem,
+			   "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
+	}
 	add_command(problem, "dstctl volume scrub %s --repair --source NUMBER --accept-data-loss",
 		    volume->name);
 	if (!volume->mismatch_overflow)
