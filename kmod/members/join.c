@@ -205,6 +205,17 @@ static bool waits_for_room(const struct dstb_node *node)
 		 dstb_core_is_old_copy(node->set->core, node->index));
 }
 
+/*
+ * The join of a blank disk rewrites its table, without the marks that the latest map does not need.
+ * Only that disk may have them, so that map must be committed (M6). Other disks must not wait: the
+ * commit may need their resync. Needs set->lock.
+ */
+static bool waits_for_commit(const struct dstb_node *node)
+{
+	return dstb_has_parity(&node->set->map.geo) && dstb_stripes_await_table(node) &&
+	       node->set->core->phase != DSTB_COMMITTED;
+}
+
 static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -219,7 +230,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	dead_source = has_dead_source(node);
 	how = dstb_core_join(members->set->core, node->index,
 			     !by && !dead_source && !dstb_assessment_delays_resync(node) &&
-			     !waits_for_room(node), &loss);
+			     !waits_for_room(node) && !waits_for_commit(node), &loss);
 	/* Under the lock, because the core has just forgotten the loss: has_unreported_loss(). */
 	if (loss)
 		dstb_node_report_loss(node);

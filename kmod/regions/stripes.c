@@ -274,7 +274,7 @@ void dstb_stripes_checkpoint(struct dstb_write_intent *wi)
 /**
  * struct source - a disk whose table is added to one in memory
  * @node:	its node
- * @core:	has the map and the record. In a join, they may not be committed yet
+ * @core:	has the map and the record: the committed ones, or those of an election
  * @bits:	includes the bitmap of @node. No holder has missed anything in the other regions
  * @blank:	only what the disk itself lacks is added (M6)
  * @joins:	@node joins a volume that runs. Otherwise the volume is being assembled

@@ -161,3 +161,71 @@ only_the_new_disk_has_its_marks() {
 	gets_healthy 600
 	got "$old" /dev/dst/v
 }
+
+is_emptied() { [ "$(dstctl node show v --json | jq '.[0].used')" -lt "$1" ]; }
+
+@test "a new disk keeps its marks if it returns while a move away from it is not committed" {
+	local used
+	three_disks
+	spare 3 4
+	far
+	remote new /dev/sim3
+	defer _volume_gone v init
+	restarts
+	dstctl volume set v --resync pause
+	dstctl node add v /dev/sim4
+	dstctl node suspend v 0
+	for n in 1 2 4; do sim $n fail 2 1792; done
+	dstctl node replace v 0 "dst://$far/new"
+	sleep 10
+	dstctl volume stop v --force
+	for n in 1 2 4; do sim $n fail 0; done
+	cut
+	again v /dev/sim{1,2,4}
+	sleep 30
+	used=$(dstctl node show v --json | jq '.[0].used')
+	dstctl volume set v --param heal=60 --resync resume
+	sleep 5
+	fault commit_before_ms 2000
+	for _ in {1..400}; do is_emptied "$used" && break; sleep 0.5; done
+	for n in 1 2 4; do sim $n fail 2; done
+	let_go
+	heal
+	sleep 60
+	dstctl volume stop v --force
+	for n in 1 2 4; do sim $n fail 0; done
+	cut
+	again v /dev/sim{1,2,4}
+	dstctl volume set v --resync pause --param heal=6000
+	node_is v 0 used "$used"
+	heal
+	retry 60 node_is v 0 state syncing
+	is_right_before_and_after_the_resync
+}
+
+@test "an outdated disk is resynced although the commit of another disk's failure needs that resync" {
+	dmesg_allow 'volume v: '
+	dmesg_allow 'I/O error'
+	coded 4 2 6
+	quiet v
+	dstctl node suspend v 0
+	both 1
+	both 300
+	sleep 20
+	fault commit_before_ms 2000
+	sim 1 fail 3
+	for _ in {1..600}; do
+		block 0 > /dev/null &
+		sleep 0.2
+		node_is v 1 state in-sync || break
+	done
+	sleep 0.5
+	sim 2 fail 2
+	let_go
+	sleep 30
+	dstctl node resume v 0 || true
+	retry 300 node_is v 0 state in-sync
+	soon 60 set_block 3
+	set_block 3 "$old"
+	got "$old" /dev/dst/v
+}
