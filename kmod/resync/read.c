@@ -171,15 +171,17 @@ static int read_any(const struct damage *d, u32 at, u32 len, void *buf)
 	return err == -EIO ? read_other(d, at, len, buf) : err;
 }
 
-/* Each copy may have another bad sector in one block of the volume. */
+/*
+ * Each copy may have another bad sector in one block of the volume. The damaged copy keeps the
+ * sectors that it can read, because they may be the only right ones.
+ */
 static int assemble_block(const struct damage *d, u32 at, void *buf)
 {
-	int err = read_any(d, at, block_sectors(d), buf);
-	u32 i;
+	u32 step = may_split_block(d) ? 1 : block_sectors(d), i;
+	int err = 0;
 
-	if (err == -EIO && may_split_block(d))
-		for (i = 0, err = 0; i < block_sectors(d) && !err; i++)
-			err = read_any(d, at + i, 1, buf + (i << SECTOR_SHIFT));
+	for (i = 0; i < block_sectors(d) && !err; i += step)
+		err = read_any(d, at + i, step, buf + (i << SECTOR_SHIFT));
 	return err;
 }
 

@@ -181,6 +181,17 @@ repairs_around() {
 	retry 30 healthy
 }
 
+@test "the repair of a bad sector leaves a copy its version of the other sectors in that block" {
+	on_sims mirror 2 --block-size 4096
+	simdisk 0 garble $((2048 + 1496))
+	bad 1 1499
+	not dstctl volume scrub v --wait
+	has_block 1 187
+	bad 1 1499
+	not dstctl volume scrub v --wait
+	has_block 1 187
+}
+
 @test "a scrub passes a MiB that no copy can read in minutes, on disks that retry for seconds" {
 	on_sims mirror 2
 	for nr in 0 1; do simdisk $nr retry 2000; simdisk $nr bad $((2048 + 2048)) 2048; done
