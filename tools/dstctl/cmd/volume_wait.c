@@ -314,7 +314,8 @@ static const char *risk_of_repair(const struct context *ctx)
 		return "THE VERSION THAT YOU DO NOT CHOOSE IS OVERWRITTEN";
 	volumes = running_status(ctx, ctx->args[0]);
 	volume = json_array_get(volumes, 0);
-	votes = !json_number(volume, "data_shards") && json_number(volume, "copies") > 2;
+	votes = !volume ||
+		(!json_number(volume, "data_shards") && json_number(volume, "copies") > 2);
 	json_decref(volumes);
 	return votes ? "THE MAJORITY OVERWRITES THE OTHER COPIES, EVEN IF IT IS WRONG" : NULL;
 }
