@@ -130,6 +130,14 @@ replacing() {
 	on a status
 }
 
+@test "a replacement leaves the spare of the metadata inactive, as a repair by LVM needs it" {
+	requires module dm_mirror
+	with_disks 80 80
+	on a pool replace /dev/sim0 /dev/sim1
+	equal "active spares" "$(dmsetup ls | grep -c pmspare)" 0
+	intact a
+}
+
 @test "a move stops at an error of either disk, which pvmove would ignore" {
 	requires module dm_mirror
 	with_disks 80 80
@@ -147,6 +155,7 @@ replacing() {
 	not wait "$background"
 	grep "can't write to /dev/sim1" "$BATS_TEST_TMPDIR/said"
 	on a pool add /dev/sim0
+	equal "active spares" "$(dmsetup ls | grep -c pmspare)" 0
 	on a status
 	on a pool remove /dev/sim1
 	disks_are /dev/sim0

@@ -103,6 +103,24 @@ int pool_abort_move(const struct pool *pool)
 	return refuse("pvmove has failed: %s", program_error(&resume));
 }
 
+/* pvmove leaves the spare of the metadata active, and "lvconvert --repair" would then fail. */
+static int deactivate_spare(struct pool *pool)
+{
+	const json_t *rows = lvm_report(pool, "pv", "vg_name,lv_name"), *row;
+	const char *group = json_text(pool->config, "group"), *name;
+	size_t i;
+
+	json_array_foreach(rows, i, row) {
+		/* LVM puts the name of a hidden volume in brackets. */
+		name = json_text(row, "lv_name");
+		if (!json_is(row, "vg_name", group) || !strstr(name, "_pmspare]"))
+			continue;
+		name = textf("%s/%.*s", group, (int)strlen(name) - 2, name + 1);
+		return lvm(pool, WORDS("lvchange", "-an", name));
+	}
+	return 0;
+}
+
 /* Records that @disk, a row of pool_disks() or NULL, is the one that leaves the pool. */
 int pool_set_leaving(struct pool *pool, const json_t *disk)
 {
@@ -114,7 +132,8 @@ int pool_set_leaving(struct pool *pool, const json_t *disk)
 		json_array_extend(command, WORDS("--deltag", old));
 	if (*new)
 		json_array_extend(command, WORDS("--addtag", new));
-	if (pool_abort_move(pool) || (strcmp(old, new) && lvm(pool, command)))
+	if (pool_abort_move(pool) || (!disk && deactivate_spare(pool)) ||
+	    (strcmp(old, new) && lvm(pool, command)))
 		return EXIT_REFUSED;
 	pool->leaving = disk;
 	return 0;
