@@ -84,6 +84,7 @@ filled() {
 	section "Copies that differ"
 	step
 	step
+	step
 	dstctl status data
 	stop data
 	same_bytes /dev/sdb /dev/sdc $((48 << 20))
