@@ -354,12 +354,14 @@ static u64 remote_round_trip(const struct dstb_endpoint *ep, bool ask)
 static bool remote_is_backed_up(const struct dstb_endpoint *ep)
 {
 	struct dstb_session *session;
+	struct dstb_pace *pace;
 
 	guard(rcu)();
 	session = rcu_dereference(ep->session);
 	if (!session || READ_ONCE(session->broken))
 		return false;
-	return !list_empty_careful(&ordered_queue(session)->pace.classes[DSTB_CLASS_ORDERED].waiting);
+	pace = &ordered_queue(session)->pace;
+	return !list_empty_careful(&pace->classes[DSTB_CLASS_ORDERED].waiting);
 }
 
 static u64 remote_instance(const struct dstb_endpoint *ep)

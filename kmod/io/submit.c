@@ -224,9 +224,10 @@ static noinline int want_subextents(struct dstb_io_path *path, const struct bio 
 		return -EAGAIN;
 	dstb_span_init(&span, &map->geo, start, start + min_t(u32, bio_sectors(bio), MAX_WANTED));
 	for (extent = span.first; extent < span.last; extent++) {
+		subextents = dstb_span_subextents(&span, extent, false);
 		/* Without the extent lock, the entry is only a hint. The fill reads it again. */
-		subextents = dstb_span_subextents(&span, extent, false) &
-			     ~data_race(dstb_map_written(map, extent));
+		subextents &= ~data_race(dstb_map_written(map, extent));
+		/* This is only a hint, too. */
 		if (!subextents || data_race(dstb_map_has_lost_subextents(map, extent)))
 			continue;
 		dstb_extent_lock_want(&path->wi->locks, extent, DSTB_LOCK_FILL, subextents);
