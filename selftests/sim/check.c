@@ -220,16 +220,21 @@ static bool is_in_sync(const struct status *status)
 /* With @may_end, it also returns when no machine runs the volume. */
 static void tend_until_in_sync(bool may_end)
 {
-	double begin = now();
+	double begin = now(), limit = begin + 300 + HOLD_DOWN;
+	bool again = false;
 
 	volume.idle++;
 	for (pass_time(0); !is_in_sync(&volume.status); pass_time(now() > begin + 60 ? 2 : STEP)) {
 		if (may_end && !volume.status.there)
 			break;
-		if (now() > begin + 300 + HOLD_DOWN)
-			finding("the volume does not %s, although all faults have ended",
-				volume.status.complete == volume_members() && volume.moves ?
-					"end its pass" : "get in sync");
+		if (now() > limit) {
+			if (again || !repair_random_policy())
+				finding("the volume does not %s, although all faults have ended",
+					volume.status.complete == volume_members() && volume.moves ?
+						"end its pass" : "get in sync");
+			again = true;
+			limit += 300;
+		}
 		repair_nodes(true);
 		repair_distant(true);
 		repair_pass();

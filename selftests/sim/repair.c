@@ -98,11 +98,11 @@ static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned 
 	return volume_rebalance(dst, 0, 0);
 }
 
-enum { SYNCHRONOUS, NEVER_SLOW, MAY_BE_SLOW };
+enum { SYNCHRONOUS, NEVER_SLOW, MAY_BE_SLOW, NO_WRITE_BEHIND };
 
 static int set_param(struct dst_handle *dst, unsigned int which, unsigned int unused)
 {
-	static const char *const params[] = { "sync=1", "slow=0", "slow=2" };
+	static const char *const params[] = { "sync=1", "slow=0", "slow=2", "write_behind=0" };
 
 	DST_OPTS(dst_volume_settings, settings, .params = &params[which], .nr_params = 1);
 
@@ -122,6 +122,21 @@ void repair_distant(bool wait)
 	oracle_change();
 	operator_did((unsigned int)volume.home, CHANGE, set_param, wait ? NEVER_SLOW : MAY_BE_SLOW,
 		     0);
+}
+
+/*
+ * The policy "random" begins a pass each minute, and makes other nodes asynchronous all the time.
+ * So there may be no moment in which all is in sync. Returns true if the operator now ends the
+ * latter.
+ */
+bool repair_random_policy(void)
+{
+	if (!volume.write_behind || strcmp(volume.status.policy, "random"))
+		return false;
+	say("the policy no longer makes nodes asynchronous");
+	oracle_change();
+	operator_did((unsigned int)volume.home, CHANGE, set_param, NO_WRITE_BEHIND, 0);
+	return true;
 }
 
 /* A pass that was not cancelled, and has room, must end without help. */

@@ -542,6 +542,7 @@ command_fn node_replace;
 /* Resumes nodes. With @all, also replaces those that are destroyed. Call this often. */
 void repair_nodes(bool all);
 /* Lets a pass go on that was cancelled, or lacks room. Call this often. */
+bool repair_random_policy(void);
 void repair_pass(void);
 /* Makes the volume wait for a distant copy, which never gets fast; or takes that back. */
 void repair_distant(bool wait);
