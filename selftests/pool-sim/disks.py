@@ -57,15 +57,26 @@ def logical_volumes(disks):
     return found
 
 
+def height(device):
+    """Returns how many layers of mapped devices lie below this one."""
+    below = os.listdir(f"/sys/block/{device}/slaves")
+    return max((1 + height(each) for each in below if each.startswith("dm-")), default=0)
+
+
 def mapped_devices(group):
-    """Returns the path of each device of the device mapper that has this group in its name."""
-    names = {}
-    for device in sorted(os.listdir("/sys/block")):
+    """
+    Returns the path of each device of the device mapper that has this group in its name.
+    Lower devices come first, because a thin volume can't resume before its pool.
+    """
+    found = []
+    for device in os.listdir("/sys/block"):
         # Another machine may remove a device meanwhile.
         with contextlib.suppress(OSError):
             if device.startswith("dm-"):
-                names[read_file(f"/sys/block/{device}/dm/name")] = f"/dev/{device}"
-    return {name: path for name, path in names.items() if group in name}
+                name = read_file(f"/sys/block/{device}/dm/name")
+                if group in name:
+                    found.append((height(device), name, f"/dev/{device}"))
+    return {name: path for _, name, path in sorted(found)}
 
 
 def tell_mapper(request, names):

@@ -172,14 +172,12 @@ class Machine:
         """All machines share one kernel, which must forget what this one has had in memory."""
         for _ in range(60):
             processes = self.signal_all(signal.SIGKILL)
-            for _ in range(3):
-                tell_mapper(DM_RESUME, mapped_devices(self.group))
+            tell_mapper(DM_RESUME, mapped_devices(self.group))
             commands = [f"{kind} {verb} {each['name']} --force"
                         for kind, verb in (("volume", "stop"), ("export", "remove"))
                         for each in self.ask(f"{kind} list").json or []]
             failures = [command for command in commands if self.ask(command).status]
-            for _ in range(4):
-                tell_mapper(DM_REMOVE, reversed(mapped_devices(self.group)))
+            tell_mapper(DM_REMOVE, reversed(mapped_devices(self.group)))
             if not (processes or failures or mapped_devices(self.group)):
                 break
             time.sleep(1)
