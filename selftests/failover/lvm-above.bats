@@ -64,6 +64,18 @@ sum() { dd if="$1" bs=1M iflag=direct status=none | cksum; }
 	equal file "$(debugfs -R 'cat file' /dev/my-vg/db | xargs)" "old new"
 }
 
+@test "the group starts although an interrupted lvextend has left the lost pool suspended" {
+	group 1M
+	lvcreate -qq --thin -V 1M -n closed my-vg/pool
+	exec 8< /dev/my-vg/db
+	dmsetup suspend my--vg-db my--vg-closed my--vg-pool-tpool
+	lose_device
+	timeout 60 /usr/lib/dst/lvm stop v
+	take_over
+	exec 8<&-
+	retry 10 no_devices dst_lost
+}
+
 @test "the group starts after a cut at any time within lvcreate or lvremove" {
 	group 1M
 	head -c 1M /dev/urandom | dd of=/dev/my-vg/db conv=fsync status=none
