@@ -64,16 +64,47 @@ sum() { dd if="$1" bs=1M iflag=direct status=none | cksum; }
 	equal file "$(debugfs -R 'cat file' /dev/my-vg/db | xargs)" "old new"
 }
 
-@test "the group starts although an interrupted lvextend has left the lost pool suspended" {
+# suspend_pool: leaves the devices as an lvextend that is killed. Their removal would have to flush.
+suspend_pool() {
+	dd if=/dev/urandom of=/dev/my-vg/db bs=64k count=1 conv=fsync status=none
+	dmsetup suspend --noflush "$@" my--vg-pool-tpool my--vg-pool_tdata
+}
+
+@test "the group starts although the lost pool is suspended, whether its volume is open or not" {
 	group 1M
-	lvcreate -qq --thin -V 1M -n closed my-vg/pool
 	exec 8< /dev/my-vg/db
-	dmsetup suspend my--vg-db my--vg-closed my--vg-pool-tpool
+	suspend_pool my--vg-db
 	lose_device
 	timeout 60 /usr/lib/dst/lvm stop v
 	take_over
 	exec 8<&-
 	retry 10 no_devices dst_lost
+
+	suspend_pool
+	lose_device
+	timeout 60 /usr/lib/dst/lvm stop v
+	take_over
+}
+
+@test "a group with a suspended pool stays active, until it is refreshed" {
+	group 1M
+	suspend_pool
+	run -0 timeout 60 /usr/lib/dst/lvm stop v
+	[[ $output == *"vgchange --refresh"* ]]
+	refused 'in use' on a volume demote v
+	vgchange --refresh
+	unit stop
+	no_devices my--vg
+}
+
+@test "the group starts although an interrupted lvcreate has left a device without a table" {
+	group 1M
+	lvcreate -qq --thin -V 4M -n new my-vg/pool
+	uuid=$(dmsetup info -c --noheadings -o uuid my--vg-new)
+	unit stop
+	dmsetup create my--vg-new --uuid "$uuid" --notable
+	unit start
+	equal data "$(sum /dev/my-vg/new)" "$(head -c 4M /dev/zero | cksum)"
 }
 
 @test "the group starts after a cut at any time within lvcreate or lvremove" {
