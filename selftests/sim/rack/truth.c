@@ -25,6 +25,7 @@ static double in_sync_at[BAYS]; /* when each disk was last in sync, and could be
 static u64 stale; /* a bit for each extent that a recovery gives an old copy */
 static u64 going_back; /* a bit for each extent in which a recovery may drop a first write */
 static unsigned int scanned_holders[MOST_EXTENTS]; /* the holders of each extent at its last scan */
+static unsigned int settled_holders[MOST_EXTENTS]; /* holders that were seen in sync as such */
 
 /*
  * The cells of an extent lie in two of its MiB, so that most of a large extent stays unwritten. No
@@ -328,7 +329,7 @@ static void watch_survivor(void)
 
 void truth_watch(void)
 {
-	unsigned int disk, e;
+	unsigned int working, disk, e;
 	struct cell *cell;
 
 	view_update(false);
@@ -340,9 +341,11 @@ void truth_watch(void)
 	faults.unfinished &= ~(view.in_sync & ~faulty_disks());
 	faults.was_full &= ~faults.sure;
 	watch_survivor();
-	for_each_disk(disk, view.in_sync & ~(faults.dead | faults.off | faults.cut))
+	working = view.in_sync & ~(faults.dead | faults.off | faults.cut);
+	for_each_disk(disk, working)
 		in_sync_at[disk] = now();
 	for (e = 0; e < view.nr_extents; e++) {
+		settled_holders[e] = (settled_holders[e] | working) & view.places[e].holders;
 		/* With parity, bits may stay set while any extent has too few shards. */
 		if (!(view.places[e].holders & ~faults.sure) &&
 		    (!parity.data || view_has_copies(faults.sure, 1)))
@@ -421,6 +424,7 @@ static bool may_lack(const struct cell *cell, unsigned int disk, unsigned int le
 	return rack.extent_size > MIB || cell->filled_at >= rack.bays[disk].filled_at;
 }
 
+/* A disk that left while it got the extent may have the data, but no map that says so. */
 static void rescue_extent(unsigned int e, unsigned int left)
 {
 	struct fate *fate = &fates[e];
@@ -431,7 +435,7 @@ static void rescue_extent(unsigned int e, unsigned int left)
 	for (cell = fate->cells; cell < fate->cells + CELLS; cell++) {
 		for_each_disk(disk, left) {
 			has_data |= accept_copy(cell, disk, may_lack(cell, disk, left)) &&
-				    !(faults.unfinished & BIT(disk));
+				    settled_holders[e] & ~faults.unfinished & BIT(disk);
 			accept_unfinished_subextent(cell, disk);
 		}
 		cell->ruined &= !is_kept(cell);
