@@ -231,6 +231,8 @@ void truth_note_death(unsigned int disk);
 void truth_watch(void);
 /* A recovery is about to give the dead disks up. Returns the MiB that it must at least announce. */
 unsigned int truth_rescue(void);
+/* After a recovery without a quorum: accepts the copies that an older map names. */
+void truth_accept_older_map(void);
 /* If it has @announced mixed data, the copies that were not in sync may show anything. */
 void truth_note_mixed(bool announced);
 /* Like truth_rescue(), with parity. */

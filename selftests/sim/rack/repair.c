@@ -248,6 +248,8 @@ static bool give_dead_up(void)
 		return false;
 	}
 	truth_note_mixed(dstctl_said("Mixed: up to "));
+	if (dstctl_said("No quorum:"))
+		truth_accept_older_map();
 	/* Disks without a quorum can't know that the others went on. The warning says so. */
 	if (dstctl_said("No quorum:") && dstctl_said("as far as these nodes know"))
 		mib = 0;

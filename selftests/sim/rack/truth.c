@@ -22,6 +22,8 @@ bool has_word;
 
 static double disturbed = -CALM;
 static double in_sync_at[BAYS]; /* when each disk was last in sync, and could be reached */
+static double left_at[BAYS]; /* in_sync_at before the last recovery */
+static u64 orphaned; /* a bit for each extent whose holders were all dead then */
 static u64 stale; /* a bit for each extent that a recovery gives an old copy */
 static u64 going_back; /* a bit for each extent in which a recovery may drop a first write */
 static unsigned int scanned_holders[MOST_EXTENTS]; /* the holders of each extent at its last scan */
@@ -452,12 +454,31 @@ unsigned int truth_rescue(void)
 
 	going_back = 0;
 	stale = 0;
+	orphaned = 0;
+	memcpy(left_at, in_sync_at, sizeof(left_at));
 	for (e = 0; e < view.nr_extents; e++) {
 		left = view.places[e].holders & ~faults.dead;
+		orphaned |= (u64)!left << e;
 		if (!(left & view.in_sync))
 			rescue_extent(e, left);
 	}
 	return (unsigned int)__builtin_popcountll(going_back);
+}
+
+/*
+ * Disks without a quorum may have only an older map. An extent that has moved since then goes back
+ * to what its former holder had when it left.
+ */
+void truth_accept_older_map(void)
+{
+	struct cell *cell;
+	unsigned int disk;
+
+	view_update(true);
+	for_each_cell(cell)
+		if (orphaned >> cell->extent & 1 && !view.places[cell->extent].lost)
+			for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
+				accept_copy(cell, disk, cell->filled_at > left_at[disk]);
 }
 
 /* The zeroes may be an unallocated chunk. A write beside them then uncovers an earlier user. */
