@@ -202,6 +202,8 @@ def dead_disk(operator, volume):
         return
     spoil_disks(victim, "fail 3")
     work_without(operator, volume, victim)
+    # Without failover, the operator must start these volumes elsewhere.
+    stopped = [each for each in volumes if not each.failover and each.find_primary() == victim]
     victim.shut_down()
     spoil_disks(victim, "fail 0")
     say(f"{victim} gets blank disks")
@@ -214,6 +216,8 @@ def dead_disk(operator, volume):
     victim.boot()
     victim.must("pool remove")
     victim.create_pool()
+    for each in stopped:
+        next(m for m in each.holders("data") if m != victim).type(f"volume assemble {each}")
     if operator.unfinished:
         command = operator.unfinished
         if command.machine == victim:
