@@ -21,8 +21,8 @@ static bool can_grow(const struct pooled *vol, const struct machine *machine)
 	return has_data(vol, machine) && !json_is(node_on(vol, machine), "state", "failed");
 }
 
-/* Only a node in service gets the new superblock. */
-static bool can_shrink(const struct pooled *vol, const struct machine *machine)
+/* Only such a node gets the new superblock, so only its copy can shrink. */
+static bool is_in_service(const struct pooled *vol, const struct machine *machine)
 {
 	return has_data(vol, machine) && has_word(WORDS("in-sync", "syncing", "write-behind"),
 						  json_text(node_on(vol, machine), "state"));
@@ -51,7 +51,7 @@ static bool is_absent(const struct pooled *vol, const struct machine *machine)
 {
 	if (why_unusable(machine))
 		return !json_flag(node_on(vol, machine), "witness");
-	return has_data(vol, machine) && !can_shrink(vol, machine);
+	return has_data(vol, machine) && !is_in_service(vol, machine);
 }
 
 static int note_absent(struct pooled *vol)
@@ -71,12 +71,14 @@ static int note_absent(struct pooled *vol)
 	return any && resize_on_primary(vol, json_number(vol->volume, "size"));
 }
 
-static int grow_copies(struct pooled *vol, uint64_t disk_size)
+/* Enlarges either the copies that are in service, or the others. */
+static int grow_copies(struct pooled *vol, uint64_t disk_size, bool in_service)
 {
 	struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (can_grow(vol, m) && json_number(copy_on(vol, m), "size") < disk_size)
+		if (can_grow(vol, m) && is_in_service(vol, m) == in_service &&
+		    json_number(copy_on(vol, m), "size") < disk_size)
 			machine_ask(m, WORDS("copy", "grow", vol->copy, "--size",
 					     number_word(disk_size)));
 	return cluster_wait(&vol->cluster);
@@ -91,7 +93,7 @@ static int shrink_copies(struct pooled *vol)
 	if (cluster_look(&vol->cluster, vol->name) || pooled_read(vol, vol->ctx) || check_runs(vol))
 		return EXIT_REFUSED;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
-		if (!can_shrink(vol, m))
+		if (!is_in_service(vol, m))
 			continue;
 		size = disk_size_of(vol, json_number(node_on(vol, m), "size"));
 		if (size < json_number(copy_on(vol, m), "size"))
@@ -136,7 +138,9 @@ static int resize(struct pooled *vol, uint64_t size)
 		return size < now && resize_on_primary(vol, size);
 	if (note_absent(vol))
 		return EXIT_REFUSED;
-	status = grow_copies(vol, disk) || resize_on_primary(vol, size);
+	/* If a copy that is out of service can't grow now, its note enlarges it later. */
+	grow_copies(vol, disk, false);
+	status = grow_copies(vol, disk, true) || resize_on_primary(vol, size);
 	if (status || size <= now)
 		status |= shrink_copies(vol);
 	return status || await_devices(vol, size);
