@@ -23,19 +23,26 @@ static int run_on_holders(struct snapshot_job *t, json_t *command)
 	return cluster_wait(&t->vol.cluster);
 }
 
-/* Refuses a name that is taken, but first completes that snapshot where it is not ready yet. */
+/* An interrupted command may have made a snapshot ready on only some machines. Does the others. */
+void complete_snapshot(struct cluster *cluster, const json_t *snapshot)
+{
+	struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (snapshot_on(m, snapshot) && !ready_on(m, snapshot))
+			machine_ask(m, WORDS("copy", "accept", json_text(snapshot, "name")));
+	cluster_wait(cluster);
+}
+
+/* Refuses a name that is taken, but first completes that snapshot. */
 static int check_name_is_free(struct snapshot_job *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
 	const json_t *old = json_array_get(snapshots_called(cluster, t->name, "ready"), 0);
-	struct machine *m;
 
 	if (!old)
 		return 0;
-	for (m = cluster->all; m < cluster_end(cluster); m++)
-		if (snapshot_on(m, old) && !ready_on(m, old))
-			machine_ask(m, WORDS("copy", "accept", json_text(old, "name")));
-	cluster_wait(cluster);
+	complete_snapshot(cluster, old);
 	return refuse_with(EEXIST, "snapshot %s@%s exists, from %s. Choose another name",
 			   t->vol.name, t->name, snapshot_time(old));
 }

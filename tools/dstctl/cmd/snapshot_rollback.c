@@ -248,6 +248,10 @@ static int grow_volume(struct rollback *r, uint64_t *mark)
 
 static int prepare(struct rollback *r, uint64_t mark)
 {
+	const json_t *saved = find_before(r, mark, "ready");
+
+	if (saved)
+		complete_snapshot(&r->vol->cluster, saved);
 	if (remove_rollback_clone(r) || set_mark(r, mark) || check_unused(r))
 		return EXIT_REFUSED;
 	find_rollback_ranges(r);

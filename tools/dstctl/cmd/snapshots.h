@@ -40,6 +40,7 @@ struct snapshot_job {
 
 /* snapshot_create.c */
 int await_resume(struct pooled *vol);
+void complete_snapshot(struct cluster *cluster, const json_t *snapshot);
 int choose_holders(struct snapshot_job *t);
 int take_snapshot(struct snapshot_job *t);
 
