@@ -132,12 +132,26 @@ static int begin_addition(struct move *move)
 	return move_begin(move);
 }
 
+/*
+ * Returns true if the volume has no address for a node, and now uses its copy on a machine again.
+ * Without --overwrite, the module accepts only the node's own disk.
+ */
+static bool give_address(struct pooled *vol, const json_t *node, const struct machine *machine)
+{
+	return node && !*json_text(node, "where") && node == node_on(vol, machine) &&
+	       !machine_run(&vol->cluster, vol->primary,
+			    WORDS("node", "replace", vol->name, number_of(node),
+				  place_on(vol, machine)));
+}
+
 static int begin_replacement(struct move *move, uint64_t number)
 {
 	struct pooled *vol = move->vol;
 	const json_t *node = json_node(vol->volume, number), *copy = copy_on(vol, move->to);
 
 	move->old = node;
+	if (give_address(vol, node, move->to))
+		return 0;
 	if (node_on(vol, move->to) && json_is(copy, "replaces", vol->ctx->args[1]) &&
 	    !(node == node_on(vol, move->to) && json_flag(copy, "blank") &&
 	      json_is(copy, "state", "new")))
