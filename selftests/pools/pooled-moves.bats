@@ -145,3 +145,22 @@ has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and
 	on b node remove v 3
 	all_well a b c
 }
+
+@test "node replace --on gives a node its address again, and can be repeated during the resync" {
+	local before
+	pools a b
+	on a volume create v --size 20M --on a,b
+	before=$(on b pool show v --json | jq -r '.copies[0].thin_id')
+	on a volume stop v
+	isolate a
+	on a volume recover v --force-quorum --accept-data-loss "export:$(copy_of a)"
+	fill a
+	reconnect a
+	on a volume set v --resync pause
+	refused 'has not finished copying' on a node replace v 1 --on b
+	refused 'has not finished copying' on a node replace v 1 --on b
+	on a volume set v --resync resume
+	on a node replace v 1 --on b
+	equal "the copy on b" "$(on b pool show v --json | jq -er '.copies[0].thin_id')" "$before"
+	on a status
+}

@@ -134,11 +134,14 @@ static int begin_addition(struct move *move)
 
 /*
  * Returns true if the volume has no address for a node, and now uses its copy on a machine again.
- * Without --overwrite, the module accepts only the node's own disk.
+ * Without --overwrite, the module accepts only the node's own disk. The tag is for a repetition.
  */
-static bool give_address(struct pooled *vol, const json_t *node, const struct machine *machine)
+static bool give_address(struct pooled *vol, const json_t *node, struct machine *machine)
 {
 	return node && !*json_text(node, "where") && node == node_on(vol, machine) &&
+	       !machine_run(&vol->cluster, machine,
+			    WORDS("copy", "set", vol->copy,
+				  textf("--tag=replaces=%s", number_of(node)))) &&
 	       !machine_run(&vol->cluster, vol->primary,
 			    WORDS("node", "replace", vol->name, number_of(node),
 				  place_on(vol, machine)));
