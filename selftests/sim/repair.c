@@ -159,7 +159,7 @@ void repair_pass(void)
 	}
 	was_stuck &= now() < last + 30;
 	if (!(volume.moves && ended && unfinished &&
-	      (pass_cancelled || status->has_move_reason || oracle_excuse())))
+	      (pass_given_up || status->has_move_reason || oracle_excuse())))
 		return;
 	last = now();
 	oracle_change();

@@ -623,7 +623,7 @@ bool on_home(const char *what, command_fn *fn, unsigned int a);
 
 /* ---- change.c: events that change the members, the size or the policy ---- */
 
-extern bool pass_cancelled; /* since the volume was last complete */
+extern bool pass_given_up; /* by the operator or by DST, since the volume was last complete */
 
 /* Draws the nodes and the policy of a scenario with moves, or with write-behind copies. */
 void change_draw(u64 seed);
