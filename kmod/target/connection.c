@@ -80,7 +80,7 @@ static void tconn_fragment(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
-	if (tc->login.state == DSTB_TCONN_LIVE)
+	if (READ_ONCE(tc->login.state) == DSTB_TCONN_LIVE)
 		dstb_export_io_fragment(tc);
 }
 
@@ -118,7 +118,7 @@ static void tconn_received(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
-	if (tc->login.state != DSTB_TCONN_LIVE)
+	if (READ_ONCE(tc->login.state) != DSTB_TCONN_LIVE)
 		return;
 	if (!llist_empty(&tc->ready))
 		dstb_grant_heard(&tc->session->grant);
