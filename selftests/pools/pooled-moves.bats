@@ -147,15 +147,14 @@ has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and
 }
 
 @test "node replace --on gives a node its address again, and can be repeated during the resync" {
-	local before
-	pools a b
-	on a volume create v --size 20M --on a,b
+	local before witness
+	pools a b w
+	on a volume create v --size 20M --on a,b --witness-on w
+	witness=$(on a node show v --json | jq -r '.[] | select(.witness).where')
 	before=$(on b pool show v --json | jq -r '.copies[0].thin_id')
 	on a volume stop v
-	isolate a
-	on a volume recover v --force-quorum --accept-data-loss "export:$(copy_of a)"
+	on a volume recover v --accept-data-loss "export:$(copy_of a)" "$witness"
 	fill a
-	reconnect a
 	on a volume set v --resync pause
 	refused 'has not finished copying' on a node replace v 1 --on b
 	refused 'has not finished copying' on a node replace v 1 --on b

@@ -134,11 +134,15 @@ static int begin_addition(struct move *move)
 
 /*
  * Returns true if the volume has no address for a node, and now uses its copy on a machine again.
- * Without --overwrite, the module accepts only the node's own disk. The tag is for a repetition.
+ * Without --overwrite, the module accepts only the node's own disk. The tag is for a repetition. A
+ * copy from before a forced start may have writes of its own, so it stays out.
  */
 static bool give_address(struct pooled *vol, const json_t *node, struct machine *machine)
 {
+	const char *timeline = json_text(superblock_of(copy_on(vol, vol->primary)), "timeline");
+
 	return node && !*json_text(node, "where") && node == node_on(vol, machine) &&
+	       json_is(superblock_of(copy_on(vol, machine)), "timeline", timeline) &&
 	       !machine_run(&vol->cluster, machine,
 			    WORDS("copy", "set", vol->copy,
 				  textf("--tag=replaces=%s", number_of(node)))) &&
