@@ -125,6 +125,7 @@ slowest() {
 	history_check "$(device b)"
 }
 
+# bats test_tags=latency
 @test "a forwarded request costs one more round trip" {
 	local m begin other
 	local -A took

@@ -27,6 +27,7 @@ alias_of_v() { dm_linear alias /dev/dst/v > /dev/null; }
 # on DISK MIB FILE: the data area of the disk has the file at that offset
 on() { raw=1 got "$3" "$1" $((64 + $2)); }
 
+# bats test_tags=latency
 @test "a first write zeroes one subextent, and a write to another extent does not wait for that" {
 	local before first
 	hard_disk a 260
