@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "cmd/new_copies.h"
 
+#define STANDBY_MS	3000
 #define SMALL_LIMIT	(dstb_geometry_default_limit(0) << 9)
 #define LARGE_LIMIT	(dstb_geometry_default_limit(SMALL_LIMIT >> 9) << 9)
 
@@ -296,11 +298,17 @@ static int take_first_snapshots(struct creation *c)
 int report_created(struct pooled *vol, json_t *standbys, bool empty)
 {
 	size_t nr = json_array_size(standbys);
+	int64_t end = now_ms() + STANDBY_MS;
 	const json_t *volume;
 
-	if (machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name)))
-		return EXIT_REFUSED;
-	volume = json_object_get(vol->primary->result, "volume");
+	/* A new standby needs a moment to reach all nodes. Until then the volume is degraded. */
+	for (;; usleep(500 * 1000)) {
+		if (machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name)))
+			return EXIT_REFUSED;
+		volume = json_object_get(vol->primary->result, "volume");
+		if (!nr || !*json_text(volume, "no_failover") || now_ms() > end)
+			break;
+	}
 	/* A repeated create must fail if the volume has data: a script would run mkfs next. */
 	if (empty && json_number(volume, "written"))
 		return refuse_name(vol, "and has data");
