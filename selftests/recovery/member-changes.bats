@@ -9,7 +9,8 @@ load ../lib/members
 
 export BATS_TEST_TIMEOUT=3000
 
-warning_allow 'copies, and will keep only'
+# erase_host may come before the export has noticed that the volume has stopped.
+warning_allow 'copies, and will keep only' 'has the last copy in sync'
 
 # at_each_commit FAILURE COMMAND...: for each commit of the command, creates v with the arguments in $made_of, runs the command,
 # and calls the function FAILURE just before that commit. Then v must have its data, and take a write.
