@@ -26,6 +26,7 @@ export real_size=1
 }
 
 # Guards against: a request selects a node in service, reaches it after its suspension, and counts as an error of the node.
+# bats test_tags=latency
 @test "requests that wait for a node when it is suspended do not count as errors" {
 	local how write
 	export prefilled=1
