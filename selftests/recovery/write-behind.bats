@@ -261,6 +261,7 @@ floods() {
 	got "$new" /dev/mapper/c
 }
 
+# bats test_tags=latency
 @test "a very slow copy stalls no write when it reconnects" {
 	three 16
 	slow_down c 2
