@@ -87,12 +87,14 @@ suspend_pool() {
 }
 
 @test "a group with a suspended pool stays active, until it is refreshed" {
+	local advice
 	group 1M
 	suspend_pool
 	run -0 timeout 60 /usr/lib/dst/lvm stop v
-	[[ $output == *"vgchange --refresh"* ]]
+	advice=${output##*run: }
+	[[ $advice == "vgchange --refresh --devices /dev/dst"[0-9]* ]]
 	refused 'in use' on a volume demote v
-	vgchange --refresh
+	$advice
 	unit stop
 	no_devices my--vg
 }

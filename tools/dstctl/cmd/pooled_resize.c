@@ -21,7 +21,7 @@ static bool can_grow(const struct pooled *vol, const struct machine *machine)
 	return has_data(vol, machine) && !json_is(node_on(vol, machine), "state", "failed");
 }
 
-/* Only such a node gets the new superblock, so only its copy can shrink. */
+/* Only a node in service gets the new superblock, so only its copy can shrink. */
 static bool is_in_service(const struct pooled *vol, const struct machine *machine)
 {
 	return has_data(vol, machine) && has_word(WORDS("in-sync", "syncing", "write-behind"),

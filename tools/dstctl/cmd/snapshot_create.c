@@ -23,7 +23,7 @@ static int run_on_holders(struct snapshot_job *t, json_t *command)
 	return cluster_wait(&t->vol.cluster);
 }
 
-/* An interrupted command may have made a snapshot ready on only some machines. Does the others. */
+/* Makes a snapshot ready on the machines where an interrupted command has left it new. */
 void complete_snapshot(struct cluster *cluster, const json_t *snapshot)
 {
 	struct machine *m;
