@@ -88,12 +88,9 @@ bool lvm_find_disks(struct pool *pool);
 
 /* pool.c */
 bool pool_read(struct pool *pool);
-const char *pool_check_config(const struct pool *pool);
-bool pool_load(struct pool *pool);
 int pool_require_zeroing(const struct pool *pool);
 int pool_lock(void);
 void pool_unlock(void);
-int pool_open(struct pool *pool);
 const char *pool_lv(const struct pool *pool, const char *copy);
 json_t *pool_missing_keys(const struct pool *pool);
 json_t *pool_json(const struct pool *pool);
@@ -112,6 +109,11 @@ int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness);
+
+/* pool_file.c */
+const char *pool_check_config(const struct pool *pool);
+bool pool_load(struct pool *pool);
+int pool_open(struct pool *pool);
 
 /* With this option, pvmove sets up its mirror, and then sleeps until it is killed. */
 #define PVMOVE_NO_POLL	"--interval=+2000000000"
