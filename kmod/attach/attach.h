@@ -57,6 +57,7 @@ struct dstb_primary {
  * @failed:	jiffies of the last one
  * @asked:	jiffies at which it asked the primary to hand over; 0 if it does not wait for that
  * @has_primary: nodes with half of the votes hear a writer
+ * @advice:	the next step for the reason of the attachment
  */
 struct dstb_standby {
 	unsigned long next_claim;
@@ -75,6 +76,7 @@ struct dstb_standby {
 	unsigned long failed;
 	unsigned long asked;
 	bool has_primary;
+	enum dst_advice advice;
 };
 
 /**

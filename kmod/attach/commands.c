@@ -508,7 +508,7 @@ static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *
 		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_DEMOTE_THERE, "%s is the primary",
 				   *host ? host : "another machine");
 	if (*att->reason)
-		return dstb_advise(errmsg, -EAGAIN, dstb_readiness_advice(att),
+		return dstb_advise(errmsg, -EAGAIN, att->standby.advice,
 				   "this machine can't take over: %s", att->reason);
 	return dstb_advise(errmsg, -ETIMEDOUT, DST_ADVICE_STATUS,
 			   "the primary has not released the volume, and has not been silent for the failover time");

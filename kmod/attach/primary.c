@@ -187,6 +187,7 @@ void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const cha
 	att->vol = NULL;
 	att->since = jiffies;
 	att->standby.has_primary = false;
+	att->standby.advice = DST_ADVICE_NONE;
 	strscpy(att->reason, "it has not heard from the nodes yet");
 	mutex_unlock(&att->lock);
 	put_device(disk_to_dev(att->primary.disk));

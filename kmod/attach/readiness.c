@@ -151,11 +151,6 @@ static bool is_penalized(const struct dstb_standby *standby)
 	return standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim);
 }
 
-#define NO_FORWARD_EXPORT \
-	"no export of this machine has a copy, so other standbys could not reach it"
-#define DEMOTED "it was demoted"
-#define NEEDS_NEWER "the volume needs a newer DST"
-
 /* As for dstb_locations_forward_export(), the disk of a copy need not work. */
 static bool has_forward_export(const struct dstb_attachment *att)
 {
@@ -172,8 +167,8 @@ static bool has_forward_export(const struct dstb_attachment *att)
 	return dstb_export_is_diskless(att->client.net, att->client.name);
 }
 
-/* Returns why this machine makes no claim, whatever the nodes say; or NULL. */
-const char *dstb_readiness_abstains(struct dstb_attachment *att)
+/* Returns why this machine makes no claim, whatever the nodes say; or NULL. May set @advice. */
+const char *dstb_readiness_abstains(struct dstb_attachment *att, enum dst_advice *advice)
 {
 	struct dstb_standby *standby = &att->standby;
 
@@ -188,12 +183,16 @@ const char *dstb_readiness_abstains(struct dstb_attachment *att)
 		return "it is being stopped";
 	if (att->cfg->client)
 		return "it is attached as a client";
-	if (standby->yields_to)
-		return DEMOTED;
+	if (standby->yields_to) {
+		*advice = DST_ADVICE_DEMOTED;
+		return "it was demoted";
+	}
 	if (is_penalized(standby))
 		return "a service has failed here lately";
-	if (att->super->shared && !has_forward_export(att))
-		return NO_FORWARD_EXPORT;
+	if (att->super->shared && !has_forward_export(att)) {
+		*advice = DST_ADVICE_STANDBY_FORWARD_EXPORT;
+		return "no export of this machine has a copy, so other standbys could not reach it";
+	}
 	return NULL;
 }
 
@@ -349,6 +348,7 @@ bool dstb_readiness_update(struct dstb_attachment *att, struct dstb_poll *s)
 {
 	struct dstb_votes hearing = count_hearing(att);
 	bool has_primary = dstb_votes_commit(&hearing, &att->super->label.record);
+	enum dst_advice advice = DST_ADVICE_NONE;
 	const char *why, *text = NULL;
 	u16 obstacle, notes;
 
@@ -356,31 +356,24 @@ bool dstb_readiness_update(struct dstb_attachment *att, struct dstb_poll *s)
 	dstb_readiness_poll(att, s, 0, has_primary);
 	if (sees_two_timelines(att))
 		s->outcome = DSTB_SPLIT_BRAIN;
-	why = dstb_readiness_abstains(att);
+	why = dstb_readiness_abstains(att, &advice);
 	obstacle = why ? DST_WIRE_NOTE_ABSTAINS : find_obstacle(att, s, has_primary, &text);
 	if (!has_primary && hearing.members && !s->complete && obstacle != DST_WIRE_NOTE_FOREIGN) {
 		text = "it reaches only some nodes, and one of them still hears a primary";
 		obstacle = obstacle ?: DST_WIRE_NOTE_CUT_OFF;
 	}
-	if (text && sees_newer_disk(att->poller))
-		text = NEEDS_NEWER;
+	if (!why && text && sees_newer_disk(att->poller)) {
+		text = "the volume needs a newer DST";
+		advice = DST_ADVICE_NEWER;
+	}
 	notes = standby_notes(att, obstacle, hearing.members, has_primary);
 	publish_notes(att->poller, obstacle ? 0 : DST_WIRE_F_READY, notes);
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
 	att->standby.notes = notes;
+	att->standby.advice = advice;
 	strscpy(att->reason, why ?: text ?: att->standby.error);
 	return !why;
-}
-
-/* Returns the next step for the reason of a standby. Needs the lock of the attachment. */
-enum dst_advice dstb_readiness_advice(const struct dstb_attachment *att)
-{
-	if (!strcmp(att->reason, NO_FORWARD_EXPORT))
-		return DST_ADVICE_STANDBY_FORWARD_EXPORT;
-	if (!strcmp(att->reason, DEMOTED))
-		return DST_ADVICE_DEMOTED;
-	return strcmp(att->reason, NEEDS_NEWER) ? DST_ADVICE_NONE : DST_ADVICE_NEWER;
 }
 
 /* ---- the primary ---- */

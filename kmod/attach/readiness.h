@@ -33,9 +33,8 @@ struct dstb_poll {
 };
 
 void dstb_readiness_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without);
-const char *dstb_readiness_abstains(struct dstb_attachment *att);
+const char *dstb_readiness_abstains(struct dstb_attachment *att, enum dst_advice *advice);
 bool dstb_readiness_update(struct dstb_attachment *att, struct dstb_poll *s);
-enum dst_advice dstb_readiness_advice(const struct dstb_attachment *att);
 u32 dstb_successor_id(const char *machine);
 bool dstb_is_successor(const struct dstb_attachment *att);
 u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others);

@@ -39,7 +39,7 @@ static void back_off(struct dstb_attachment *att, const char *why)
 	struct dstb_standby *standby = &att->standby;
 	u32 ms = 200U << min(standby->tries++, 5U);
 
-	if (strcmp(standby->error, why))
+	if (dstb_is_news(why, standby->error))
 		pr_warn("volume %s: can't take over: %s\n", att->client.name, why);
 	strscpy(standby->error, why);
 	standby->wait_all_until = (jiffies + 6 * msecs_to_jiffies(att->super->failover_ms)) ?: 1;
@@ -153,7 +153,7 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 		return false;
 	/* The primary stays alive, so its nodes count. */
 	dstb_readiness_poll(att, s, 0, false);
-	if (s->outcome != DSTB_ELECTED || dstb_readiness_abstains(att))
+	if (s->outcome != DSTB_ELECTED || dstb_readiness_abstains(att, &(enum dst_advice) {}))
 		return false;
 	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {

@@ -197,7 +197,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_ADVICE, dstb_readiness_advice(att)) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_ADVICE, att->standby.advice) ?:
 	       put_readiness(skb, att->reason, att->standby.notes) ?:
 	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
 	       dstb_netlink_put_settings(skb, super->settings, super->geo.copies) ?:

@@ -360,7 +360,7 @@ static enum dst_rejection rejection_of(const struct dstb_node *node)
 /* Returns true if a full node is neither unreachable nor failed. Needs its lock. */
 static bool waits_for_room(const struct dstb_node *node)
 {
-	return dstb_node_is_full(node) && strstr(node->reason, DSTB_NO_SPACE) &&
+	return dstb_node_is_full(node) && READ_ONCE(node->life->declined) &&
 	       (node->state == DST_NODE_STATE_OUTDATED ||
 		node->state == DST_NODE_STATE_RECONNECTING);
 }

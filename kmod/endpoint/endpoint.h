@@ -543,6 +543,10 @@ void dstb_bdev_start(struct dstb_leg *leg);
 void dstb_bdev_init(struct dstb_endpoint *ep);
 
 /* open.c */
+struct dstb_disk_name {
+	char text[DSTB_ADDR_TEXT + DSTB_EXPORT_NAME_LEN];
+};
+
 int dstb_endpoints_init(struct dstb_endpoints *group);
 void dstb_endpoints_exit(struct dstb_endpoints *group);
 struct dstb_endpoint *dstb_endpoint_alloc(struct dstb_endpoints *group,
@@ -555,6 +559,7 @@ int dstb_endpoint_reopen(struct dstb_endpoint *ep, enum dstb_open_mode mode,
 			 const struct dstb_needs *needs, struct dstb_errmsg *errmsg);
 bool dstb_endpoint_note_instance(struct dstb_endpoint *ep);
 u32 dstb_endpoint_connections(const struct dstb_endpoint *ep);
+const char *dstb_location_name(const struct dstb_location *at, struct dstb_disk_name *name);
 const char *dstb_location_export(const struct dstb_location *at);
 bool dstb_endpoint_is_breaking(const struct dstb_endpoint *ep);
 

@@ -119,18 +119,32 @@ void dstb_endpoint_relocate(struct dstb_endpoint *ep, const struct dstb_location
 	ep->local.holder = new_holder();
 }
 
+/* Names a disk for a message, where its node has no number yet. The result may be in @name. */
+const char *dstb_location_name(const struct dstb_location *at, struct dstb_disk_name *name)
+{
+	char addr[DSTB_ADDR_TEXT];
+
+	if (at->path[0])
+		return at->path;
+	scnprintf(name->text, sizeof(name->text), "%s/%s",
+		  dstb_addr_text(&at->addr, addr, sizeof(addr)), at->export);
+	return name->text;
+}
+
 static int check_size(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 {
+	struct dstb_disk_name buf;
+	const char *name = dstb_location_name(&ep->at, &buf);
+
 	if (ep->disk.size < DSTB_MIN_SECTORS)
 		return dstb_error(errmsg, -ENOSPC,
-				  "node %u is too small: %llu bytes, at least %llu are needed",
-				  ep->number, (u64)ep->disk.size << 9,
-				  (u64)DSTB_MIN_SECTORS << 9);
+				  "%s is too small: %llu bytes, at least %llu are needed",
+				  name, (u64)ep->disk.size << 9, (u64)DSTB_MIN_SECTORS << 9);
 	if (ep->disk.size > DSTB_MAX_SECTORS)
-		return dstb_error(errmsg, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
-				  ep->number, ep->disk.size, DSTB_MAX_SECTORS);
+		return dstb_error(errmsg, -EFBIG, "%s has %llu sectors, the maximum is %llu",
+				  name, ep->disk.size, DSTB_MAX_SECTORS);
 	if (ep->disk.read_only && !dstb_endpoint_is_inspected(ep))
-		return dstb_error(errmsg, -EROFS, "node %u is read-only", ep->number);
+		return dstb_error(errmsg, -EROFS, "%s is read-only", name);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #define _DSTB_MESSAGE_H
 
 #include <linux/compiler_attributes.h>
+#include <linux/string.h>
 
 #include "uapi/dst_netlink.h"
 
@@ -31,6 +32,13 @@ static inline const char *dstb_errmsg_or(const struct dstb_errmsg *errmsg, const
 	return errmsg->text[0] ? errmsg->text : otherwise;
 }
 
+/* Only keeps a message from being repeated. All other decisions go by codes. */
+static inline bool dstb_is_news(const char *text, const char *last)
+{
+	return strcmp(text, last);
+}
+
+const char *dstb_strerror(int err);
 __printf(2, 3)
 void dstb_set_error_msg(struct dstb_errmsg *errmsg, const char *format, ...);
 

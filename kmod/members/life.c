@@ -20,7 +20,6 @@
 #define RETRY_BUSY_MS	500
 #define RETRY_PAUSED_MS	1000
 #define RETRY_RARE_MS	10000	/* for problems that the operator has to repair */
-#define NEEDED		"no other node has its data"
 #define STEADY		HZ	/* a session that lasts longer resets the backoff */
 
 /* ---- what users see ---- */
@@ -81,8 +80,9 @@ static void report_needed(struct dstb_life *life)
 
 	if (!is_overdue(life))
 		return;
-	scnprintf(life->outlook, sizeof(life->outlook), NEEDED "; requests for it %s",
-		  fail ? "fail" : "wait");
+	scnprintf(life->outlook, sizeof(life->outlook),
+		  "no other node has its data; requests for it %s", fail ? "fail" : "wait");
+	life->needed = true;
 	if (!fail)
 		return;
 	/* It is about to become a last holder. Then only the requests for its last copies fail. */
@@ -111,9 +111,12 @@ static void end_grace(struct dstb_life *life)
 		return;
 	}
 	dstb_node_give_up(node, false);
-	if (dstb_node_is_needed(node))
+	if (dstb_node_is_needed(node)) {
 		report_needed(life);
-	else if (dstb_node_flaps(node))
+		return;
+	}
+	life->needed = false;
+	if (dstb_node_flaps(node))
 		strscpy(life->outlook, "writes no longer wait for it");
 	else if (time_in_range(life->joined, life->grace_end - life->grace_time + 1, jiffies))
 		strscpy(life->outlook, "an earlier loss has used up its grace time");
@@ -216,7 +219,7 @@ static void reject(struct dstb_life *life)
 /* Lets the requests and the bitmap go on without the node. */
 static void stop_waiting(struct dstb_life *life)
 {
-	if (str_has_prefix(life->outlook, NEEDED))
+	if (life->needed)
 		life->outlook[0] = 0;
 	dstb_node_end_pending(life->node);
 	dstb_write_intent_kick(dstb_members_of(life->node->set)->wi);
@@ -370,8 +373,10 @@ static void handle(struct dstb_life *life, enum dstb_life_event event, const cha
 		enter(life, row->to);
 	/* Events of the timers and of the recovery core have no text, and keep the old one. */
 	if (*reason || event == DSTB_ON_NOTE ||
-	    (changes && BIT(life->node->life_state) & (SERVING | IN(CONNECTING))))
+	    (changes && BIT(life->node->life_state) & (SERVING | IN(CONNECTING)))) {
 		strscpy(life->cause, reason);
+		WRITE_ONCE(life->declined, event == DSTB_ON_REFUSED || event == DSTB_ON_WAITS);
+	}
 	if (*reason && !dstb_cond_is_missed(cond))
 		life->outlook[0] = 0;
 	if (!stays_new(life->node->life_state, cond))

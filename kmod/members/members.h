@@ -65,6 +65,8 @@ struct dstb_store {
  * @since:	jiffies at which node->life_state has last changed. Read anywhere
  * @cause:	the text of the event that has led to it
  * @outlook:	what follows from that for the requests; or empty
+ * @needed:	@outlook is that no other node has its data
+ * @declined:	@cause is that it was reached, but has refused a write or can't join. Read anywhere
  * @open_err:	why it could not be opened the last time, or 0
  * @advice:	enum dst_advice; goes with @open_err
  * @rejection:	enum dst_rejection; set by the admission before it posts DSTB_ON_REJECTED
@@ -89,6 +91,8 @@ struct dstb_life {
 	unsigned long since;
 	char cause[DSTB_REASON_LEN];
 	char outlook[64];
+	bool needed;
+	bool declined;
 	int open_err;
 	u8 advice;
 	u8 rejection;

@@ -265,7 +265,7 @@ static void post_reason(struct dstb_node *node, const char *reason)
 	bool news;
 
 	spin_lock_irq(&node->lock);
-	news = dstb_node_serves_all(node) && strcmp(node->reason, reason);
+	news = dstb_node_serves_all(node) && dstb_is_news(reason, node->reason);
 	spin_unlock_irq(&node->lock);
 	if (news)
 		dstb_events_post(&node->events, DSTB_ON_NOTE, reason);

@@ -91,7 +91,7 @@ static bool is_wanted(const struct assembly *as, const struct dstb_candidate *c,
 static int check_not_newer(const struct assembly *as, const uuid_t *uuid,
 			   struct dstb_errmsg *errmsg)
 {
-	struct disk_name name;
+	struct dstb_disk_name name;
 	u32 i;
 
 	for (i = 0; i < as->nr; i++)
@@ -104,6 +104,7 @@ static int check_not_newer(const struct assembly *as, const uuid_t *uuid,
 static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 {
 	const char *name = as->vol->set.client.name;
+	struct dstb_disk_name disk;
 	struct dstb_candidate *c;
 	u32 i;
 
@@ -111,11 +112,11 @@ static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 		if (!c->valid || is_wanted(as, c, uuid))
 			continue;
 		if (strcmp(c->super->name, name))
-			dstb_leave_out(as, c, "node %u belongs to volume '%s', not to '%s'", i,
-				       c->super->name, name);
+			dstb_leave_out(as, c, "%s belongs to volume '%s', not to '%s'",
+				       dstb_name_of(as, i, &disk), c->super->name, name);
 		else
-			dstb_leave_out(as, c, "node %u belongs to another volume with this name",
-				       i);
+			dstb_leave_out(as, c, "%s belongs to another volume with this name",
+				       dstb_name_of(as, i, &disk));
 	}
 }
 
@@ -123,6 +124,7 @@ static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 static void leave_out_far_ahead(struct assembly *as)
 {
 	u32 top = as->nr, i;
+	struct dstb_disk_name name;
 	u64 others = 0;
 
 	for (i = 0; i < as->nr; i++)
@@ -133,8 +135,8 @@ static void leave_out_far_ahead(struct assembly *as)
 		if (as->labels[i] && i != top)
 			others = max(others, as->labels[i]->promised);
 	if (others && dstb_term_is_far_ahead(as->labels[top]->promised, others))
-		dstb_leave_out(as, &as->all[top],
-			       "the superblock of node %u is damaged: term too high", top);
+		dstb_leave_out(as, &as->all[top], "the superblock of %s is damaged: term too high",
+			       dstb_name_of(as, top, &name));
 }
 
 /* Returns -ERESTART if there are more nodes to ask. */
@@ -236,7 +238,7 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 	const struct dstb_node_config *node;
 	u32 given = 0, round, i;
 	struct dstb_candidate *c;
-	struct disk_name name;
+	struct dstb_disk_name name;
 
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		given += !cfg->nodes[i].learned;
@@ -573,10 +575,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct dstb_errmsg *errmsg)
 {
-	char *error __free(kfree) = kmalloc(DSTB_MSG_LEN, GFP_KERNEL);
 	struct assembly as = {
 		.vol = vol, .nr = cfg->nr_nodes, .left_out = cfg->left_out, .nodes = cfg->nodes,
-		.error = error,
 	};
 	u32 i;
 	int err;
@@ -585,7 +585,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	if (!as.all)
 		return -ENOMEM;
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
-	err = as.labels && error ? assemble(&as, cfg, errmsg) : -ENOMEM;
+	err = as.labels ? assemble(&as, cfg, errmsg) : -ENOMEM;
 	if (err)
 		err = dstb_assembly_error(&as, err, errmsg);
 	if (err && as.best && !cfg->rescue.dry_run)
@@ -613,8 +613,8 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	err = dstb_bitmap_load(wi, node) ?:
 	      dstb_stripes_load(&wi->stripes, node, node->set->core, wi->bits, false);
 	if (err)
-		dstb_set_error_msg(errmsg, "can't read the bitmap of node %u (error %d)",
-				   node->number, -err);
+		dstb_set_error_msg(errmsg, "can't read the bitmap of node %u: %s",
+				   node->number, dstb_strerror(err));
 	return err;
 }
 

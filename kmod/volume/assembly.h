@@ -15,13 +15,8 @@ struct assembly {
 	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
 	struct dstb_left_out *left_out;		/* in the order of the command */
 	const struct dstb_node_config *nodes;	/* also in that order */
-	char *error;				/* DSTB_MSG_LEN bytes for error_of() */
 	struct dstb_election election;
 	const struct dstb_map *map;		/* of the elected record; NULL until it is read */
-};
-
-struct disk_name {
-	char text[DSTB_ADDR_TEXT + DSTB_EXPORT_NAME_LEN];
 };
 
 static inline bool is_other_writer(u64 term, u64 other)
@@ -37,7 +32,7 @@ bool dstb_leave_out_heard(struct assembly *as, u32 ms);
 int dstb_assembly_error(const struct assembly *as, int err, struct dstb_errmsg *errmsg);
 
 /* refusal.c */
-const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *name);
+const char *dstb_name_of(const struct assembly *as, u32 i, struct dstb_disk_name *name);
 int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg);
 int dstb_assembly_alloc_map(const struct assembly *as, u32 i, struct dstb_map *map,
 			    struct dstb_errmsg *errmsg);

@@ -38,21 +38,20 @@ int dstb_refuse_newer(const char *disk, const struct dstb_super *head, struct ds
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		      enum dstb_disk_state *state, struct dstb_errmsg *errmsg)
 {
-	const struct dstb_location *cfg = &c->ep->at;
-	const char *name = cfg->path[0] ? cfg->path : cfg->export, *why = NULL;
+	struct dstb_disk_name buf;
+	const char *name = dstb_location_name(&c->ep->at, &buf), *why = NULL;
 	int err = dstb_super_read(c->ep, super, state, &why);
 
 	if (err == -ENOLINK)
 		return dstb_error(errmsg, err, "%s does not answer", name);
 	if (err)
-		return dstb_error(errmsg, err, "%s can't be read (error %d)", name, -err);
+		return dstb_error(errmsg, err, "%s can't be read: %s", name, dstb_strerror(err));
 	if (*state == DSTB_DISK_NEWER)
 		return dstb_refuse_newer(name, super, errmsg);
 	if (*state == DSTB_DISK_CORRUPT)
-		return dstb_error(errmsg, -EIO, "the superblock of node %u is damaged: %s",
-				  c->ep->number, why);
+		return dstb_error(errmsg, -EIO, "the superblock of %s is damaged: %s", name, why);
 	if (*state == DSTB_DISK_FOREIGN)
-		return dstb_error(errmsg, -EIO, "node %u has no DST superblock", c->ep->number);
+		return dstb_error(errmsg, -EIO, "%s has no DST superblock", name);
 	return 0;
 }
 
@@ -129,8 +128,8 @@ static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	dstb_map_io_found(c->node, again);
 	err = dstb_super_read_bitmap_seq(c->node, c->super);
 	if (err)
-		return dstb_error(errmsg, err, "node %u can't be read any more (error %d)",
-				  c->ep->number, -err);
+		return dstb_error(errmsg, err, "node %u can't be read any more: %s",
+				  c->ep->number, dstb_strerror(err));
 	return 0;
 }
 

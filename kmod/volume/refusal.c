@@ -3,64 +3,12 @@
  * Says why the disks of an assembly can't start their volume. The errno tells the caller which
  * option may help.
  */
-#include <linux/ctype.h>
-
 #include "volume/assembly.h"
 
-static bool is_numbered_by_place(const struct dstb_super *super, u32 place)
-{
-	u32 i;
-
-	for (i = 0; i < super->label.record.nr; i++)
-		if (super->nodes[i].number != i)
-			return false;
-	return super->index == place;
-}
-
-/* Returns true if each disk that was read has its place in the command as its number. */
-static bool is_in_order(const struct assembly *as)
-{
-	u32 i;
-
-	for (i = 0; i < as->nr; i++)
-		if (as->labels[i] && !is_numbered_by_place(as->all[i].super, i))
-			return false;
-	return true;
-}
-
 /* Names a disk of the command. Its place there may be the number of another node. */
-const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *name)
+const char *dstb_name_of(const struct assembly *as, u32 i, struct dstb_disk_name *name)
 {
-	const struct dstb_location *place = &as->nodes[i].at;
-	char addr[DSTB_ADDR_TEXT];
-
-	if (place->path[0])
-		return place->path;
-	scnprintf(name->text, sizeof(name->text), "%s/%s",
-		  dstb_addr_text(&place->addr, addr, sizeof(addr)), place->export);
-	return name->text;
-}
-
-/*
- * The error of a node that shows no superblock names it by its place in the command. If that may be
- * the number of another node, this names its disk instead. The result lasts until the next call.
- */
-static const char *error_of(const struct assembly *as, u32 i)
-{
-	const struct dstb_location *place = &as->nodes[i].at;
-	const char *why = as->left_out[i].why, *at, *rest;
-	char number[16];
-	int len = scnprintf(number, sizeof(number), "node %u", i);
-
-	at = strstr(why, number);
-	if (!at || isdigit(at[len]) || is_in_order(as))
-		return why;
-	rest = at + len;
-	if (at == why && str_has_prefix(rest, ": /"))
-		return rest + 2;
-	scnprintf(as->error, DSTB_MSG_LEN, "%.*s%s%s", (int)(at - why), why,
-		  place->path[0] ? place->path : place->export, rest);
-	return as->error;
+	return dstb_location_name(&as->nodes[i].at, name);
 }
 
 static const char *first_error(const struct assembly *as)
@@ -69,7 +17,7 @@ static const char *first_error(const struct assembly *as)
 
 	for (i = 0; i < as->nr; i++)
 		if (as->left_out[i].why[0] && !as->left_out[i].unnamed)
-			return error_of(as, i);
+			return as->left_out[i].why;
 	return NULL;
 }
 
@@ -81,14 +29,14 @@ static const char *most_useful_error(const struct assembly *as)
 	for (i = 0; i < as->nr; i++)
 		if (as->left_out[i].why[0] && !as->left_out[i].unreachable &&
 		    !as->left_out[i].unnamed)
-			return error_of(as, i);
+			return as->left_out[i].why;
 	return first_error(as);
 }
 
 /* Returns an error unless the disks are different nodes of one volume. */
 int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
-	struct disk_name x, y;
+	struct dstb_disk_name x, y;
 	u32 i, j;
 
 	for (i = 0; i < as->nr; i++) {
@@ -134,7 +82,7 @@ int dstb_assembly_alloc_map(const struct assembly *as, u32 i, struct dstb_map *m
 			    struct dstb_errmsg *errmsg)
 {
 	u64 needed = 2 * table_bytes(as->all[i].super);
-	struct disk_name name;
+	struct dstb_disk_name name;
 
 	map->geo = as->all[i].super->geo;
 	if (needed > SZ_32M && needed >> PAGE_SHIFT > si_mem_available())
@@ -149,7 +97,7 @@ static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errms
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	const char *error = most_useful_error(as);
-	struct disk_name name;
+	struct dstb_disk_name name;
 	u32 i;
 
 	for (i = 0; i < as->nr; i++) {

@@ -507,6 +507,7 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
+	struct dstb_disk_name name;
 	int err;
 	u32 i;
 
@@ -515,7 +516,8 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 		return -ENOMEM;
 	for_each_set_bit(i, cfg->absent, cfg->nr_nodes) {
 		scnprintf(cfg->left_out[i].why, DSTB_MSG_LEN,
-			  "node %u can't be reached, or has heard a primary lately", i);
+			  "%s can't be reached, or has heard a primary lately",
+			  dstb_location_name(&cfg->nodes[i].at, &name));
 		cfg->left_out[i].unnamed = cfg->risk;
 	}
 	/* A node that fails a step counts as missing, and the election runs again. */
