@@ -202,8 +202,8 @@ int dstb_attach_run(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	struct task_struct *thread = kthread_create(thread_fn, att, "dstb/%s", att->client.name);
 
 	if (IS_ERR(thread))
-		return dstb_error(errmsg, PTR_ERR(thread), "can't start a thread (error %d)",
-				  (int)-PTR_ERR(thread));
+		return dstb_error(errmsg, PTR_ERR(thread), "can't start a thread: %s",
+				  dstb_strerror(PTR_ERR(thread)));
 	kref_get(&att->kref);
 	mutex_lock(&attachments_lock);
 	att->serial = ++last_serial;

@@ -2,9 +2,13 @@
 /*
  * Creates, opens and frees endpoints. struct dstb_endpoint_ops hides how their kinds differ.
  */
+#include <linux/inet.h>
 #include <linux/slab.h>
+#include <net/ipv6.h>
 
 #include "endpoint/endpoint.h"
+
+#define STALLED	msecs_to_jiffies(DST_WIRE_PING_MS + 2000)
 
 /**
  * dstb_endpoints_init() - prepare a group without endpoints
@@ -245,4 +249,46 @@ const char *dstb_location_export(const struct dstb_location *at)
 bool dstb_endpoint_is_breaking(const struct dstb_endpoint *ep)
 {
 	return READ_ONCE(ep->ops)->connections && !dstb_endpoint_connections(ep);
+}
+
+/* A target answers each PING, even if its disk hangs. */
+static bool has_stalled(const struct dstb_session *session)
+{
+	unsigned long end = READ_ONCE(session->closed_at);
+	u32 i;
+
+	for (i = 0; end && i < session->nr_queues; i++)
+		if (time_after(end, READ_ONCE(session->queues[i]->conn.rx_stamp) + STALLED))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_endpoint_blame_network() - explain why the first I/O of a new session has failed
+ * @ep:		the endpoint, before it is closed
+ * @errmsg:	gets another message, if a connection has fallen silent
+ *
+ * The packets of a handshake are small. So a port that drops large ones shows only afterwards.
+ *
+ * Context: any.
+ * Return: true if @errmsg has changed.
+ */
+bool dstb_endpoint_blame_network(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_session *session;
+	char own[INET6_ADDRSTRLEN];
+	struct dstb_disk_name name;
+
+	guard(rcu)();
+	session = rcu_dereference(ep->session);
+	if (!session || ipv6_addr_any(&session->own) || !has_stalled(session))
+		return false;
+	if (ipv6_addr_v4mapped(&session->own))
+		scnprintf(own, sizeof(own), "%pI4", &session->own.s6_addr32[3]);
+	else
+		scnprintf(own, sizeof(own), "%pI6c", &session->own);
+	dstb_set_error_msg(errmsg,
+			   "the network from %s to %s passes the handshake, but no data. A port may drop large packets: check the MTU",
+			   own, dstb_location_name(&ep->at, &name));
+	return true;
 }

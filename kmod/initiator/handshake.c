@@ -151,8 +151,8 @@ static int io_failed(const struct handshake *hs, int err)
 	if (err == -ETIMEDOUT)
 		return dstb_error(hs->errmsg, err, "%s: connected, but no answer for %u s",
 				  hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
-	return dstb_error(hs->errmsg, err, "%s: connection lost in the handshake (error %d)",
-			  hs->target, -err);
+	return dstb_error(hs->errmsg, err, "%s: connection lost in the handshake: %s",
+			  hs->target, dstb_strerror(err));
 }
 
 static int protocol_error(const struct handshake *hs, const char *why)

@@ -206,8 +206,8 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 		return false;
 	if (status == BLK_STS_NOSPC)
 		return dstb_node_filled(leg->node, extent, req->op != REQ_OP_FLUSH);
-	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
-		  leg->sector, -blk_status_to_errno(status));
+	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (%s)", op_name(req->op),
+		  leg->sector, dstb_strerror(blk_status_to_errno(status)));
 	if (is_partial_thin_write(leg))
 		return dstb_node_refused(leg->node, extent, reason);
 	return dstb_node_failed(leg->node, extent, reason);

@@ -21,13 +21,15 @@
  */
 void dstb_join_failed(struct dstb_node *node, int err)
 {
+	struct dstb_errmsg network = {};
 	char reason[80];
 
-	scnprintf(reason, sizeof(reason), "checking the disk failed (error %d)", -err);
+	scnprintf(reason, sizeof(reason), "checking the disk failed (%s)", dstb_strerror(err));
 	if (err == -ENOSPC)
 		strscpy(reason, DSTB_NO_SPACE);
 	if (err == -ENOLINK || err == -ENOMEM || dstb_endpoint_is_breaking(node->ep)) {
-		dstb_node_link_down(node, DSTB_ON_LOST, "");
+		dstb_endpoint_blame_network(node->ep, &network);
+		dstb_node_link_down(node, DSTB_ON_LOST, network.text);
 		return;
 	}
 	atomic64_inc(&node->ep->stats.errors);

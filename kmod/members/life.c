@@ -375,7 +375,8 @@ static void handle(struct dstb_life *life, enum dstb_life_event event, const cha
 	if (*reason || event == DSTB_ON_NOTE ||
 	    (changes && BIT(life->node->life_state) & (SERVING | IN(CONNECTING)))) {
 		strscpy(life->cause, reason);
-		WRITE_ONCE(life->declined, event == DSTB_ON_REFUSED || event == DSTB_ON_WAITS);
+		WRITE_ONCE(life->declined, event == DSTB_ON_REFUSED || event == DSTB_ON_WAITS ||
+			   (event == DSTB_ON_UNREACHABLE && !READ_ONCE(life->open_err)));
 	}
 	if (*reason && !dstb_cond_is_missed(cond))
 		life->outlook[0] = 0;

@@ -72,8 +72,8 @@ static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
 		dstb_moves_explain(m->moves, "node %u: " DSTB_NO_SPACE, node->number);
 	else
 		dstb_moves_explain(m->moves,
-				   "node %u can't store extent %u (error %d). Its disk is bad, or has no space left",
-				   node->number, m->s->extent, -err);
+				   "node %u can't store extent %u (%s). Its disk is bad, or has no space left",
+				   node->number, m->s->extent, dstb_strerror(err));
 	return -EAGAIN;
 }
 

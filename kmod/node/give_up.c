@@ -438,8 +438,8 @@ static void report_error(struct dstb_node *node, u32 extent, blk_status_t status
 		dstb_node_filled(node, extent, data);
 		return;
 	}
-	scnprintf(reason, sizeof(reason), "%s failed (error %d)", what,
-		  -blk_status_to_errno(status));
+	scnprintf(reason, sizeof(reason), "%s failed (%s)", what,
+		  dstb_strerror(blk_status_to_errno(status)));
 	dstb_node_failed(node, extent, reason);
 }
 

@@ -175,9 +175,8 @@ int dstb_draft_ask_layout(struct dstb_draft *draft, const struct dstb_policy_ops
 	if (why[0])
 		return -EINVAL;
 	if (err) {
-		scnprintf(why, DSTB_REASON_LEN, "layout() of policy '%s' returned %d",
-			  draft->policy,
-			  err);
+		scnprintf(why, DSTB_REASON_LEN, "layout() of policy '%s' returned %d (%s)",
+			  draft->policy, err, dstb_strerror(dstb_policy_errno(err)));
 		return dstb_policy_errno(err);
 	}
 	err = check_layout(draft, &ctx.args, why);

@@ -115,8 +115,8 @@ static int flush_device(struct dstb_export *exp)
 	exp->step = DSTB_SUSPEND_WAITING;
 	wake_up_all(&exp->gone);
 	if (err)
-		pr_warn("export %s: can't be flushed (error %d): data in its write cache may be lost\n",
-			exp->arb.config.name, -err);
+		pr_warn("export %s: can't be flushed (%s): data in its write cache may be lost\n",
+			exp->arb.config.name, dstb_strerror(err));
 	return err;
 }
 
@@ -148,8 +148,8 @@ static int suspend(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 				   name);
 	if (flush_err)
 		dstb_set_error_msg(errmsg,
-				   "export '%s' is suspended, but can't be flushed (error %d)",
-				   name, -flush_err);
+				   "export '%s' is suspended, but can't be flushed: %s",
+				   name, dstb_strerror(flush_err));
 	return err ? -EINTR : flush_err;
 }
 

@@ -83,14 +83,13 @@ static int listener_open(struct dstb_listener *listener, struct dstb_errmsg *err
 
 	err = dstb_transport_listen(listener->net, &listener->addr, &listener->sock);
 	if (err)
-		return dstb_error(errmsg, err, "can't listen on %s: %s (error %d)",
+		return dstb_error(errmsg, err, "can't listen on %s: %s",
 				  dstb_addr_text(&listener->addr, text, sizeof(text)),
 				  err == -EADDRINUSE	? "the address is in use" :
 				  err == -EADDRNOTAVAIL ? "not an address of this machine" :
 				  err == -EAGAIN	? "its file system is frozen" :
 				  err == -EOPNOTSUPP	? "only in the initial network namespace" :
-							  "refused",
-				  -err);
+							  dstb_strerror(err));
 	sk = listener->sock->sk;
 	write_lock_bh(&sk->sk_callback_lock);
 	listener->saved_data_ready = sk->sk_data_ready;

@@ -16,11 +16,14 @@
  */
 void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...)
 {
+	struct dstb_errmsg network;
 	va_list args;
 
 	va_start(args, format);
 	vscnprintf(c->why, DSTB_MSG_LEN, format, args);
 	va_end(args);
+	if (dstb_endpoint_blame_network(c->ep, &network))
+		strscpy(c->why, network.text, DSTB_MSG_LEN);
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, c->why);
 	c->valid = false;
 	as->labels[c - as->all] = NULL;

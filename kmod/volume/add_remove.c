@@ -40,7 +40,8 @@ static int add_limits(struct dstb_change *c)
 	if (!err)
 		return 0;
 	return dstb_error(c->errmsg, err,
-			  "the queue limits of the new disk don't fit the volume (error %d)", -err);
+			  "the queue limits of the new disk don't fit the volume: %s",
+			  dstb_strerror(err));
 }
 
 static void restore_limits(struct dstb_change *c)
@@ -57,7 +58,8 @@ static int inspect_disk(struct dstb_change *c, bool overwrite)
 		return err;
 	err = dstb_super_test_write(c->joins->ep);
 	if (err)
-		dstb_set_error_msg(c->errmsg, "the new disk can't be written (error %d)", -err);
+		dstb_set_error_msg(c->errmsg, "the new disk can't be written: %s",
+				   dstb_strerror(err));
 	return err;
 }
 
@@ -159,10 +161,13 @@ static int join(struct dstb_change *c, bool overwrite)
 	      dstb_check_location(c->vol, NULL, &c->joins->ep->at, c->errmsg) ?:
 	      attach_node(c, overwrite);
 	dstb_relayout_end(c);
-	if (c->made)
+	if (c->made) {
 		dstb_life_start(c->joins);
-	else
-		dstb_node_destroy(c->joins);
+		return err;
+	}
+	if (err)
+		dstb_endpoint_blame_network(c->joins->ep, c->errmsg);
+	dstb_node_destroy(c->joins);
 	return err;
 }
 
@@ -262,8 +267,8 @@ static void release_node(struct dstb_change *c)
 	dstb_endpoint_close(node->ep);
 	WRITE_ONCE(c->vol->releasing, false);
 	if (err)
-		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
-			c->vol->set.client.name, c->leaves->number, -err);
+		pr_warn("volume %s: can't erase the superblock of removed node %u: %s\n",
+			c->vol->set.client.name, c->leaves->number, dstb_strerror(err));
 	dstb_event_node(&node->set->client, node->number,
 			dstb_node_state_name(READ_ONCE(node->state)), "removed",
 			err ? "its superblock could not be erased" : "");

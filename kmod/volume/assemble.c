@@ -416,7 +416,7 @@ static bool is_at(const struct dstb_node *node, const struct dstb_location *plac
 /* Leaves out the nodes that have failed in this attempt. Returns -ERESTART if any, else @err. */
 static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_config *cfg, int err)
 {
-	char reason[DSTB_REASON_LEN];
+	struct dstb_errmsg reason;
 	u32 i, k;
 
 	for (i = 0; i < vol->set.nr_nodes && err != -ENOMEM; i++) {
@@ -426,12 +426,13 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 		    (dstb_node_is_up(node) &&
 		     !(vol->set.core->members[i].marks & DSTB_MARK_MISSED)))
 			continue;
-		dstb_events_last_trouble(&node->events, reason);
+		if (!dstb_endpoint_blame_network(node->ep, &reason))
+			dstb_events_last_trouble(&node->events, reason.text);
 		for (k = 0; k < cfg->nr_nodes; k++) {
 			if (*cfg->left_out[k].why || !is_at(node, &cfg->nodes[k].at))
 				continue;
 			scnprintf(cfg->left_out[k].why, DSTB_MSG_LEN, "node %u failed: %s",
-				  node->number, reason);
+				  node->number, reason.text);
 			pr_warn("volume %s: %s\n", vol->set.client.name, cfg->left_out[k].why);
 			err = -ERESTART;
 		}

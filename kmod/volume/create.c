@@ -31,7 +31,8 @@ static int check_unused(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 		dstb_advise(errmsg, 0, DST_ADVICE_NOT_BLANK, "node %u is not blank (sector %llu)",
 			    node->number, sector);
 	else if (err)
-		dstb_set_error_msg(errmsg, "node %u can't be read (error %d)", node->number, -err);
+		dstb_set_error_msg(errmsg, "node %u can't be read (%s)", node->number,
+				   dstb_strerror(err));
 	return err;
 }
 
@@ -310,8 +311,8 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 		err = begin_tracking(vol);
 	}
 	if (err)
-		return dstb_error(errmsg, err, "can't write metadata (error %d)%s", -err,
-				  err == -ENOSPC ? ": a node has no space left" : "");
+		return dstb_error(errmsg, err, "can't write metadata: %s",
+				  err == -ENOSPC ? "a node has no space left" : dstb_strerror(err));
 	err = dstb_member_first_commit(&vol->members, errmsg);
 	/* Write the second side of the map now. Until then, one bad sector could lose the map. */
 	if (!err)

@@ -25,7 +25,8 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_
 	if (err == -EIO || err == -ENODATA)
 		return 0;
 	if (err)
-		return dstb_error(errmsg, err, "the new disk can't be read (error %d)", -err);
+		return dstb_error(errmsg, err, "the new disk can't be read: %s",
+				  dstb_strerror(err));
 	if (state == DSTB_DISK_NEWER && !overwrite)
 		return dstb_refuse_newer("the new disk", theirs, errmsg);
 	for (i = 0; dstb_disk_has_head(state) && i < node->set->nr_nodes; i++)
@@ -66,7 +67,7 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 		return dstb_error(errmsg, err, "the new disk does not answer");
 	if (err && err != -ENOMEM)
 		dstb_advise(errmsg, 0, DST_ADVICE_NOT_BLANK,
-			    "the new disk can't be read (error %d)", -err);
+			    "the new disk can't be read (%s)", dstb_strerror(err));
 	return err;
 }
 

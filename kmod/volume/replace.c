@@ -178,6 +178,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 	if (!err)
 		err = admit_disk(node, overwrite, errmsg);
 	if (err) {
+		dstb_endpoint_blame_network(node->ep, errmsg);
 		dstb_endpoint_close(node->ep);
 		dstb_relocate(node, &old);
 	}

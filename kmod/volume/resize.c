@@ -88,7 +88,7 @@ static int check_nodes(const struct resize *z, bool may_write_behind)
 		if (dstb_node_is_whole_write_behind(node))
 			return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_LAG,
 					   "node %u is too far behind", node->number);
-		if (dstb_node_is_slow(node))
+		if (dstb_node_is_slow(node) && dstb_node_is_up(node))
 			return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_SLOW_COPY,
 					   "node %u is slow, and a new size needs all copies in sync",
 					   node->number);
@@ -355,8 +355,8 @@ static int add_regions(struct resize *z)
 			continue;
 		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
 		result = dstb_error(z->c.errmsg, err,
-				    "can't write the bitmap of node %u (error %d). The size is unchanged",
-				    vol->set.nodes[i]->number, -err);
+				    "can't write the bitmap of node %u (%s). The size is unchanged",
+				    vol->set.nodes[i]->number, dstb_strerror(err));
 	}
 	if (!result)
 		write_seq_to_first_block(wi);

@@ -131,8 +131,8 @@ static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 		return err;
 	disk = blk_alloc_disk(&lim, NUMA_NO_NODE);
 	if (IS_ERR(disk))
-		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device (error %d)",
-				  (int)-PTR_ERR(disk));
+		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device: %s",
+				  dstb_strerror(PTR_ERR(disk)));
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
 	update_use(&vol->set);
@@ -146,7 +146,7 @@ static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	kref_get(&vol->kref);
 	err = dstb_device_add(&vol->device, disk);
 	if (err) {
-		dstb_set_error_msg(errmsg, "can't add the block device (error %d)", -err);
+		dstb_set_error_msg(errmsg, "can't add the block device: %s", dstb_strerror(err));
 		dstb_volume_put(vol);
 	}
 	return err;
@@ -456,6 +456,15 @@ void dstb_volume_rescan(struct dstb_volume *vol)
 	dstb_name_owner_notify(vol);
 }
 
+static void blame_network(const struct dstb_node_set *set, struct dstb_errmsg *errmsg)
+{
+	u32 i;
+
+	for (i = 0; set->nodes && i < set->nr_nodes; i++)
+		if (set->nodes[i])
+			dstb_endpoint_blame_network(set->nodes[i]->ep, errmsg);
+}
+
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
@@ -472,6 +481,8 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	}
 	err = volume_build(vol, cfg, errmsg);
 	if (err) {
+		if (!assemble)
+			blame_network(&vol->set, errmsg);
 		/* The next standby need not wait for the failover time again. */
 		volume_destroy(vol, false, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT);
 		return err;

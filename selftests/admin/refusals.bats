@@ -202,7 +202,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	local a b
 	a=$(disk a 8) b=$(disk b 1)
 	policies linear
-	refused 'node 1 is too small: 2097152 bytes, at least 3145728 are needed' dstctl volume create v --policy linear "$a" "$b"
+	refused "$b is too small: 2097152 bytes, at least 3145728 are needed" dstctl volume create v --policy linear "$a" "$b"
 	nothing_made
 	volume v --policy linear "$a"
 }
@@ -455,7 +455,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "a remote disk that is too small is refused" {
 	policies linear
 	target good --size 4095
-	refused 'node 0 is too small: 2096640 bytes, at least 3145728' dstctl volume create v --policy linear "$(remote e)"
+	refused '/e is too small: 2096640 bytes, at least 3145728' dstctl volume create v --policy linear "$(remote e)"
 	retry 5 grep -q bye "$BATS_TEST_TMPDIR/good"
 }
 

@@ -36,7 +36,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	volume w --policy mirror "$(disk f 16)"
 	stop w
 	for name in a b c d e f; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/before"
-	refused "superblock of node '?1'?.* is damaged|node '/dev/c'.*damaged" dstctl volume assemble v /dev/a /dev/c
+	refused "superblock of /dev/c is damaged" dstctl volume assemble v /dev/a /dev/c
 	refused "nodes /dev/. and /dev/d are the same disk, or one is a clone" dstctl volume assemble v /dev/a /dev/b /dev/d
 	refused "has no DST superblock|only 1 of 2 nodes" dstctl volume assemble v /dev/a /dev/e
 	refused "belongs to volume 'w', not to 'v'" dstctl volume assemble v /dev/a /dev/f
@@ -99,7 +99,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	in_sync v
 	stop v
 	raw=1 dm_hole flaw /dev/c 0 136
-	refused "1 of 3 nodes are available; the superblock of node 1 is damaged: unreadable sector" \
+	refused "1 of 3 nodes are available; the superblock of /dev/mapper/flaw is damaged: unreadable sector" \
 		dstctl volume assemble v /dev/a /dev/mapper/flaw
 	again v /dev/a /dev/b /dev/mapper/flaw
 	because 2 rejected "unreadable sector"

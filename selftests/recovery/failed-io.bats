@@ -234,7 +234,7 @@ missed() {
 	load_start
 	dm_fail flaw
 	load_runs
-	failed 1 "failed .error 5"
+	failed 1 "failed .I.O error"
 	works 0
 	load_ends_well
 }
@@ -251,7 +251,7 @@ missed() {
 	load_start
 	dm_fail flaw
 	load_runs
-	failed 1 "failed .error 5"
+	failed 1 "failed .I.O error"
 	works 0
 	load_ends_well
 	stop v
@@ -272,7 +272,7 @@ missed() {
 	volume v --policy mirror --grace 1 /dev/a /dev/mapper/flaw
 	dm_table flaw "0 $(sectors /dev/b) flakey /dev/b 0 1 1"
 	verified /dev/dst/v 1 16 --rate=5m
-	failed 1 "failed .error 5|could not be repaired"
+	failed 1 "failed .I.O error|could not be repaired"
 	works 0
 }
 
@@ -291,7 +291,7 @@ missed() {
 	got "$BATS_TEST_TMPDIR/old" /dev/dst/v
 	dm_fail flaw
 	put "$BATS_TEST_TMPDIR/new" /dev/dst/v
-	failed 0 "failed .error 5"
+	failed 0 "failed .I.O error"
 	local before
 	before=$(node_field v 0 reads)
 	# The disk works again, but has old data. No read may return it.
@@ -318,7 +318,7 @@ missed() {
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	dm_fail flaw
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
-	failed 0 "failed .error 5|could not be repaired"
+	failed 0 "failed .I.O error|could not be repaired"
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 }
 
@@ -358,7 +358,7 @@ missed() {
 	# Remove the local disk first, while it is in use.
 	disk_gone a
 	writes $((8 << 20))
-	failed 0 "failed .error 5"
+	failed 0 "failed .I.O error"
 	cut
 	state=no-quorum missed 1 "."
 	eio reads 0
