@@ -44,6 +44,11 @@
 #define NLA_POLICY_MAX_LEN(_len) NLA_POLICY_MAX(NLA_BINARY, _len)
 #endif
 
+/* New in 6.17 and 6.12.97. Before, a workqueue without WQ_UNBOUND was per CPU. */
+#ifndef DSTB_HAS_WQ_PERCPU
+#define WQ_PERCPU 0
+#endif
+
 /* Addresses of no fixed size got a type of their own in 6.19. The result suits both types. */
 static inline void *dstb_sockaddr(struct sockaddr_storage *ss)
 {

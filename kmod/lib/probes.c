@@ -8,6 +8,7 @@
 #include <linux/blkdev.h>
 #include <linux/hrtimer.h>
 #include <linux/namei.h>
+#include <linux/workqueue.h>
 
 static __maybe_unused size_t probe(void)
 {
@@ -19,6 +20,8 @@ static __maybe_unused size_t probe(void)
 	return (size_t)start_removing_dentry;
 #elif defined(PROBE_HMAC_LIBRARY)
 	return (size_t)hmac_sha256_usingrawkey;
+#elif defined(PROBE_WQ_PERCPU)
+	return WQ_PERCPU;
 #else
 	return 0;
 #endif

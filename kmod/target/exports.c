@@ -7,6 +7,7 @@
 #include <linux/slab.h>
 #include <net/net_namespace.h>
 
+#include "lib/compat.h"
 #include "lib/event.h"
 #include "lib/work.h"
 #include "target/target.h"
