@@ -580,12 +580,6 @@ static void conn_state_change(struct sock *sk)
 
 /* ---- setup and teardown ---- */
 
-/* cpumask_local_spread() returns nr_cpu_ids if a CPU has just gone offline. */
-static int work_cpu(int cpu)
-{
-	return cpu < nr_cpu_ids ? cpu : WORK_CPU_UNBOUND;
-}
-
 /**
  * dstb_conn_init() - initialize a connection that has no socket yet
  * @conn:	the connection, zeroed
@@ -599,12 +593,12 @@ static int work_cpu(int cpu)
 int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 		   struct workqueue_struct *wq, int cpu)
 {
+	conn->cpu = cpu; /* also after a failure, for dstb_cpu_put() */
 	conn->tx_vecs = kmalloc_array(DSTB_TX_VECS, sizeof(*conn->tx_vecs), GFP_KERNEL);
 	if (!conn->tx_vecs)
 		return -ENOMEM;
 	conn->ops = ops;
 	conn->wq = wq;
-	conn->cpu = work_cpu(cpu);
 	init_llist_head(&conn->txq);
 	mutex_init(&conn->tx_lock);
 	conn->tx_tail = &conn->tx_head;
@@ -698,7 +692,7 @@ void dstb_conn_rebind(struct dstb_conn *conn, struct workqueue_struct *wq, int c
 	/* The lock waits for callbacks that still use the old workqueue. */
 	write_lock_bh(&conn->sock->sk->sk_callback_lock);
 	conn->wq = wq;
-	conn->cpu = work_cpu(cpu);
+	conn->cpu = cpu;
 	write_unlock_bh(&conn->sock->sk->sk_callback_lock);
 	enable_work(&conn->tx_work);
 	enable_work(&conn->rx_work);

@@ -10,6 +10,7 @@
 
 #include "lib/event.h"
 #include "lib/work.h"
+#include "net/cpus.h"
 #include "net/transport.h"
 #include "target/target.h"
 
@@ -18,9 +19,6 @@
  * reserve. Taken before dstb_target_lock.
  */
 static DEFINE_MUTEX(hello_lock);
-
-/* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
-static DEFINE_PER_CPU(u32, cpu_conns);
 
 static bool is_closed(const struct dstb_grant *grant)
 {
@@ -212,25 +210,6 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	w->machine = cpu_to_le64(dstb_machine_id(sess->export->net));
 }
 
-/*
- * Returns the CPU with the fewest connections. Each connection of a session chooses among different
- * CPUs, so that the session can use all its connections in parallel.
- */
-static int pick_cpu(const struct dstb_tsession *sess, u32 index)
-{
-	int best = cpumask_local_spread(index, NUMA_NO_NODE), cpu;
-
-	/* cpumask_local_spread() returns nr_cpu_ids if a CPU has just gone offline. */
-	if (best >= nr_cpu_ids)
-		return raw_smp_processor_id();
-	while ((index += sess->grant.nr_conns) < num_online_cpus()) {
-		cpu = cpumask_local_spread(index, NUMA_NO_NODE);
-		if (cpu < nr_cpu_ids && per_cpu(cpu_conns, cpu) < per_cpu(cpu_conns, best))
-			best = cpu;
-	}
-	return best;
-}
-
 /* Moves a connection from its listener to a session, and sends WELCOME. */
 static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
@@ -245,7 +224,6 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	wake_up_all(&tc->listener->gone);
 	tc->listener = NULL;
 	tc->session = sess;
-	per_cpu(cpu_conns, tc->conn.cpu)++;
 	fill_welcome(tc, sess);
 	/* The peer was silent while its request waited. That must not count as a timeout. */
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
@@ -305,7 +283,9 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		reserve = reserve_bytes(sess);
 		tc->depth = sess->grant.limits.depth;
 	} else {
-		dstb_conn_rebind(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
+		dstb_conn_rebind(&tc->conn, sess->export->wq,
+				 dstb_cpu_get(DSTB_TARGET, le16_to_cpu(h->conn),
+					      sess->grant.nr_conns));
 		join(tc, sess);
 		return 0;
 	}
@@ -355,7 +335,7 @@ void dstb_tsession_leave(struct dstb_tconn *tc)
 	struct dstb_tconn *other;
 
 	lockdep_assert_held(&dstb_target_lock);
-	per_cpu(cpu_conns, tc->conn.cpu)--;
+	dstb_cpu_put(DSTB_TARGET, tc->conn.cpu);
 	dstb_grant_break(&sess->grant, tc->conn.reason);
 	list_for_each_entry(other, &sess->tconns, list)
 		dstb_conn_fail(&other->conn, "another connection of the session ended");

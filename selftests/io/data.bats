@@ -443,7 +443,7 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	equal "with memory" "$(awk '$1 == "dst_room" { print $2 }' /sys/kernel/tracing/kprobe_profile)" 1
 }
 
-@test "sessions with one connection use different CPUs of the target" {
+@test "sessions with one connection use different CPUs, at the target and at the initiator" {
 	export prefilled=1
 	local trace=/sys/kernel/tracing/instances/dst name
 	[ "$(nproc)" -ge 2 ] || skip "needs two CPUs"
@@ -456,7 +456,10 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	defer rmdir $trace
 	echo 1 > $trace/events/workqueue/workqueue_queue_work/enable
 	for name in a b; do dd if=/dev/dst/$name of=/dev/null bs=4k count=1 iflag=direct; done
-	equal CPUs "$(grep submit_work_fn $trace/trace | grep -o 'req_cpu=[0-9]*' | sort -u | wc -l)" 2
+	# both_work WORKQUEUE: it has got work for two CPUs. A ping of an idle session is work, too.
+	both_work() { [ "$(grep "workqueue=$1 " $trace/trace | grep -o 'req_cpu=[0-9]*' | sort -u | wc -l)" = 2 ]; }
+	both_work dstb-export
+	retry 10 both_work dstb_queue
 }
 
 @test "dst-serve offers a qcow2 image through qemu-nbd" {
