@@ -827,7 +827,7 @@ static void drop_all(struct dstb_node *node)
 	struct dstb_backlog *backlog = &node->backlog;
 	struct dstb_backlog_entry *entry;
 
-	spin_lock(&backlog->lock);
+	guard(spinlock_irqsave)(&backlog->lock);
 	note_awaited(node, false);
 	if (backlog->mode == DSTB_BACKLOG_ON || backlog->mode == DSTB_BACKLOG_DRAINING) {
 		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_CLOSED);
@@ -845,7 +845,6 @@ static void drop_all(struct dstb_node *node)
 		WRITE_ONCE(backlog->meta_bytes, 0);
 		kick(backlog);
 	}
-	spin_unlock(&backlog->lock);
 }
 
 /* Returns the age of the oldest entry in milliseconds; 0 if there is none. Any context. */
@@ -883,9 +882,7 @@ void dstb_backlog_init(struct dstb_node *node)
 /* Drops the backlog, and ends the legs that wait in it. The node can be closed then. May sleep. */
 void dstb_backlog_exit(struct dstb_node *node)
 {
-	local_irq_disable();
 	drop_all(node);
-	local_irq_enable();
 	flush_work(&node->backlog.work);
 	xa_destroy(&node->backlog.regions);
 }

@@ -30,7 +30,7 @@ struct dstb_backlog_entry;
 /**
  * struct dstb_backlog_ops - the ways into a backlog. Like a disk, it can take its node's link down
  * @add:	starts a leg of a node whose backlog is not off. As dstb_endpoint_ops.start()
- * @close:	drops the backlog of a node whose link is down. Any context, with interrupts off
+ * @close:	drops the backlog of a node whose link is down. Any context
  */
 struct dstb_backlog_ops {
 	void (*add)(struct dstb_leg *leg);
