@@ -10,6 +10,7 @@
 
 #include "attach/proxy.h"
 #include "endpoint/timing.h"
+#include "lib/alignment.h"
 
 #define POOL_MIN	64
 #define REMEMBERED	(600 * HZ)	/* a proxy sends no requests of its own to test a failure */
@@ -201,15 +202,12 @@ static void held_work_fn(struct work_struct *work)
 /* A target ends the session of a command that it can't take. */
 static blk_status_t check_bio(const struct dstb_proxy *proxy, struct bio *bio)
 {
-	u32 mask = (bdev_logical_block_size(bio->bi_bdev) >> SECTOR_SHIFT) - 1;
-
 	if (op_is_write(bio_op(bio)) && proxy->opts.role == DST_ROLE_READER)
 		return bio_sectors(bio) ? BLK_STS_IOERR : BLK_STS_NOTSUPP;
 	if (bio_op(bio) != REQ_OP_READ && bio_op(bio) != REQ_OP_WRITE &&
 	    bio_op(bio) != REQ_OP_DISCARD && bio_op(bio) != REQ_OP_WRITE_ZEROES)
 		return BLK_STS_NOTSUPP;
-	if ((bio->bi_iter.bi_sector | bio_sectors(bio)) & mask ||
-	    (!bio_sectors(bio) && !(bio->bi_opf & REQ_PREFLUSH)))
+	if (!dstb_bio_is_aligned(bio) || (!bio_sectors(bio) && !(bio->bi_opf & REQ_PREFLUSH)))
 		return BLK_STS_INVAL;
 	return BLK_STS_OK;
 }

@@ -3,8 +3,8 @@
  * Local endpoints: block devices of this machine. A leg is a clone of the request's bio, embedded
  * in the leg. If the disk has no command for zeroes, or fails it, it gets a write of the zero page.
  */
-#include <linux/blk-cgroup.h>
 #include <linux/blkdev.h>
+#include <linux/ioprio.h>
 
 #include "endpoint/endpoint.h"
 #include "lib/compat.h"
@@ -350,6 +350,18 @@ static noinline bool handle_special(struct dstb_leg *leg, struct bio *bio, bool 
 	return false;
 }
 
+/*
+ * All legs have the default priority and the root cgroup, as the bios of a target do. A leg that
+ * waits for its submitter's class or limit would make a healthy disk look silent, and delay the
+ * requests of other programs: mq-deadline holds a lower class for 10 s.
+ */
+static __always_inline void direct_to(struct bio *bio, struct block_device *bdev)
+{
+	bio->bi_bdev = bdev;
+	bio->bi_ioprio = IOPRIO_DEFAULT;
+	bio_associate_blkg_from_css(bio, NULL);
+}
+
 /* With @failed, the disk has failed the leg as a WRITE_ZEROES. */
 static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 {
@@ -371,16 +383,12 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 		bio = dstb_tracker_alloc(leg->ep->local.tracker, req,
 					 !READ_ONCE(leg->ep->group->device->scanned)) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
-		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC | REQ_IDLE);
+		bio_init(bio, NULL, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC | REQ_IDLE);
+		direct_to(bio, bdev);
 	} else {
 		/* This allocates nothing: the bio has no integrity data or inline encryption. */
 		bio_init_clone(NULL, bio, req->data, GFP_NOIO);
-		/* With @bdev, the clone would look up the cgroup twice. */
-		bio->bi_bdev = bdev;
-		if (likely(req->data->bi_bdev))
-			bio_associate_blkg_from_css(bio, bio_blkcg_css(req->data));
-		else
-			bio_associate_blkg(bio);
+		direct_to(bio, bdev);
 		bio->bi_opf = req->op | (req->opf & ~NOT_FOR_LEGS);
 		/* The leg has waited for a distant endpoint, and this disk has replaced that. */
 		if (unlikely(leg->through))

@@ -92,7 +92,6 @@ static struct dstb_io *attempt_alloc(const struct dstb_leg *leg, u32 nr_sectors)
 			scratch_free(bio);
 		return NULL;
 	}
-	bio->bi_ioprio = read->ioprio;
 	*io = (struct dstb_io) {
 		.req = read->req, .path = read->path, .address = read->address,
 		.extent = DSTB_NO_EXTENT, .left = ATOMIC_INIT(1),
@@ -154,7 +153,6 @@ static noinline void sample_others(struct dstb_io *io, const struct dstb_leg *ch
 {
 	struct dstb_leg *leg;
 
-	io->ioprio = io->req.bio->bi_ioprio;
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
 		if (leg != chosen && dstb_endpoint_unread_for(leg->node->ep) > SAMPLE_AFTER &&
 		    may_sample(leg))
@@ -254,7 +252,6 @@ static noinline bool race_start(struct dstb_io *read, struct dstb_leg *leg, u32 
 	refcount_set(&race->refs, 1);
 	dstb_hrtimer_setup(&race->timer, race_timer_fn);
 	read->race = race;
-	read->ioprio = read->req.bio->bi_ioprio;
 	if (!race_enter(race, leg, true)) {
 		kfree(race);
 		return false;

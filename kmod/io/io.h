@@ -144,7 +144,6 @@ struct dstb_io {
 	atomic_t good;			/* legs that succeeded */
 	atomic_t refused;		/* legs that a healthy node rejected: is_refusal() */
 	blk_status_t status;		/* the last error */
-	u16 ioprio;			/* of a read, for its attempts */
 	struct dstb_race *race;		/* links a hedged read and its attempts */
 	struct work_struct work;	/* calls @later in process context */
 	void (*later)(struct dstb_io *io);

@@ -13,6 +13,7 @@
 #include <linux/slab.h>
 
 #include "io/io.h"
+#include "lib/alignment.h"
 #include "lib/compat.h"
 #include "lib/trace.h"
 #include "lib/wait.h"
@@ -439,8 +440,6 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 
 static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio *bio)
 {
-	u32 mask = (path->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
-
 	/* The volume may have shrunk since the block layer has checked the bio. */
 	if (unlikely(READ_ONCE(path->set->client.dead) ||
 		     (bio_sectors(bio) && bio_end_sector(bio) > path->set->map.geo.capacity)))
@@ -454,8 +453,7 @@ static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio 
 	default:
 		return BLK_STS_NOTSUPP;
 	}
-	/* The block layer checks the alignment only for request-based drivers. */
-	if (unlikely((bio->bi_iter.bi_sector | bio_sectors(bio)) & mask ||
+	if (unlikely(!dstb_bio_is_aligned(bio) ||
 		     (!bio_sectors(bio) && !(bio->bi_opf & REQ_PREFLUSH))))
 		return BLK_STS_INVAL;
 	return BLK_STS_OK;

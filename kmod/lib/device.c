@@ -10,6 +10,7 @@
 
 #include "lib/client.h"
 #include "lib/device.h"
+#include "lib/fault.h"
 
 static DEFINE_IDA(numbers);
 
@@ -239,6 +240,8 @@ int dstb_device_add(struct dstb_device *device, struct gendisk *disk)
 		return device->number;
 	snprintf(disk->disk_name, DISK_NAME_LEN, "dst%d", device->number);
 	set_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
+	if (dstb_fault_any_buffers)
+		disk->queue->limits.dma_alignment = 1;
 	err = device_add_disk(NULL, disk, disk->flags & GENHD_FL_HIDDEN ? NULL : groups);
 	if (err)
 		return err;

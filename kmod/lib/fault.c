@@ -15,6 +15,7 @@ struct dstb_faults dstb_target_faults;
 
 bool dstb_fault_machines;
 bool dstb_fault_eager;
+bool dstb_fault_any_buffers;
 u8 dstb_fault_releases, dstb_fault_format;
 bool dstb_target_no_pages;
 u64 dstb_rekey_bytes = DSTB_REKEY_BYTES;
@@ -107,6 +108,7 @@ void dstb_fault_module_init(struct dentry *root)
 	debugfs_create_bool("target_no_pages", 0600, root, &dstb_target_no_pages);
 	debugfs_create_bool("machines", 0600, root, &dstb_fault_machines);
 	debugfs_create_bool("eager", 0600, root, &dstb_fault_eager);
+	debugfs_create_bool("any_buffers", 0600, root, &dstb_fault_any_buffers);
 	debugfs_create_u8("releases", 0600, root, &dstb_fault_releases);
 	debugfs_create_u8("format", 0600, root, &dstb_fault_format);
 	debugfs_create_u64("rekey_bytes", 0600, root, &dstb_rekey_bytes);

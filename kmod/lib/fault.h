@@ -69,6 +69,9 @@ extern bool dstb_fault_machines;
 /* Background zeroing begins, and words of the bitmap become hot, under the lightest load. */
 extern bool dstb_fault_eager;
 
+/* The block layer lets unaligned buffers pass to new devices, as Linux 6.18 to 7.1 do. */
+extern bool dstb_fault_any_buffers;
+
 /* See dstb_release() and dstb_newest_format(). */
 extern u8 dstb_fault_releases, dstb_fault_format;
 
@@ -131,6 +134,7 @@ void dstb_fault_remove(struct dstb_faults *faults);
 
 #define dstb_fault_machines	false
 #define dstb_fault_eager	false
+#define dstb_fault_any_buffers	false
 #define dstb_fault_no_pages()	false
 #define dstb_rekey_bytes	DSTB_REKEY_BYTES
 /* A macro, because an argument may be dstb_target_faults, which does not exist. */

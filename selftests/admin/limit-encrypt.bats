@@ -10,15 +10,16 @@ load ../lib/members
 export DM_DISABLE_UDEV=1
 export BATS_TEST_TIMEOUT=$((400 * ${DST_SLACK:-1}))
 
+in_group() { (echo "$BASHPID" > "$BATS_TEST_TMPDIR/groups/slow/cgroup.procs"; exec dd "$@" status=none); }
 # limited DD-OPERAND...: dd takes more than 3 s in the group. The limits are far below what an emulated machine does.
 limited() {
 	local began=${EPOCHREALTIME/./} ms
-	(echo "$BASHPID" > "$BATS_TEST_TMPDIR/groups/slow/cgroup.procs"; exec dd "$@" status=none)
+	in_group "$@"
 	ms=$(((${EPOCHREALTIME/./} - began) / 1000))
 	[ $ms -gt 3000 ]
 }
 
-@test "io.max limits a volume, and LUKS keeps its data from the copies" {
+@test "io.max limits a volume but not its legs, and LUKS keeps its data from the copies" {
 	warning_allow 'keyslots area .* is very small'
 	local groups=$BATS_TEST_TMPDIR/groups key=$BATS_TEST_TMPDIR/key
 	requires module dm_crypt
@@ -32,6 +33,11 @@ limited() {
 	echo "$(lsblk -dno MAJ:MIN /dev/dst/v | xargs) wbps=4096 riops=2" > "$groups/slow/io.max"
 	limited if=/dev/zero of=/dev/dst/v bs=4k count=4 oflag=direct
 	limited if=/dev/dst/v of=/dev/null bs=4k count=10 iflag=direct
+	# A leg that waited for this limit would make a healthy disk look silent.
+	echo "$(lsblk -dno MAJ:MIN /dev/dst/v | xargs) wbps=max riops=max" > "$groups/slow/io.max"
+	echo "$(lsblk -dno MAJ:MIN /dev/a | xargs) wbps=4096 wiops=2" > "$groups/slow/io.max"
+	in_group if=/dev/zero of=/dev/dst/v bs=64k count=2 oflag=direct conv=fsync
+	equal outages "$(node_field v 0 outages)" 0
 
 	modprobe dm_crypt
 	head -c 64 /dev/urandom > "$key"
