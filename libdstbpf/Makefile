@@ -37,11 +37,16 @@ mans := $(wildcard ../docs/man/*.3)
 # Prints "PAGE.3 NAME.3" for each function. Each man page gets a link for every function in it.
 links = for page in $(mans); do sed -n "/^.Nd/q; s|^.Nm \([a-z_]*\).*|$${page\#\#*/} \1.3|p" $$page; done
 
-.PHONY: all install uninstall clean check always
+.PHONY: all install uninstall clean check always libraries
 all: build/$(SONAME) build/libdstbpf.so build/libdstbpf.a build/libdstbpf.pc
 
 build:
 	$(Q)mkdir -p $@
+
+# An older libbpf compiles, but can't load the struct_ops of a module.
+libraries:
+	$(Q)../tools/need-libraries libbpf:1.4 libmnl:1.0.4
+$(shared) $(static): | libraries
 
 # Rebuilds the files that depend on PREFIX when PREFIX changes.
 build/prefix: always | build

@@ -2,12 +2,18 @@
 /*
  * Handles and options.
  */
+#include <bpf/libbpf_version.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "internal.h"
+
+/* The compiler may find other headers than pkg-config does. */
+#if LIBBPF_MAJOR_VERSION * 100 + LIBBPF_MINOR_VERSION < 104
+#error "DST needs libbpf 1.4 or newer, and these headers are of an older libbpf"
+#endif
 
 const char *dst_version(void)
 {

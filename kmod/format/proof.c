@@ -14,6 +14,7 @@
 #else
 #include <nettle/hmac.h>
 #include <nettle/memops.h>
+#include <nettle/version.h>
 
 #define crypto_memneq(a, b, len)	(!memeql_sec(a, b, len))
 
@@ -23,7 +24,11 @@ static void dstb_hmac(const u8 *secret, const void *data, size_t len, u8 *mac)
 
 	hmac_sha256_set_key(&ctx, DST_WIRE_SECRET, secret);
 	hmac_sha256_update(&ctx, len, data);
+#if NETTLE_VERSION_MAJOR < 4
 	hmac_sha256_digest(&ctx, DST_WIRE_SECRET, mac);
+#else
+	hmac_sha256_digest(&ctx, mac);
+#endif
 }
 #endif
 
