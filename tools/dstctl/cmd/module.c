@@ -12,6 +12,8 @@
 
 /* The hook of the kernel's package leaves a file here for each kernel that it installs. */
 #define NEW_KERNELS	"/run/dst/new-kernels"
+#define DKMS_KEY	"/var/lib/dkms/mok.pub"
+#define UBUNTU_KEY	"/var/lib/shim-signed/mok/MOK.der"
 
 /* A netlink request would load the module, and a read-only command must not undo an rmmod. */
 bool module_is_loaded(void)
@@ -113,7 +115,8 @@ json_t *module_problems(void)
 		problem = add_problem(problems, "module-unsigned", "%s. %s, enroll that and reboot",
 				      "this kernel loads only modules with a signature that it trusts",
 				      "If 'modprobe dstblk' says that the key is rejected");
-		add_command(problem, "mokutil --import /var/lib/dkms/mok.pub");
+		add_command(problem, "mokutil --import %s",
+			    path_exists(UBUNTU_KEY) && !path_exists(DKMS_KEY) ? UBUNTU_KEY : DKMS_KEY);
 	}
 	check_new_kernels(problems, host.release);
 	return problems;
