@@ -111,10 +111,37 @@ static void keep_name(const char *host, struct dst_addr *addr)
 	}
 }
 
+static bool is_loopback(const struct sockaddr *address)
+{
+	const struct sockaddr_in6 *in6 = (const void *)address;
+	const struct sockaddr_in *in = (const void *)address;
+
+	if (address->sa_family == AF_INET6)
+		return IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr);
+	return ntohl(in->sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+}
+
+/*
+ * Returns the address of @host to listen on, or NULL. Installers give the machine's own name a
+ * loopback address in /etc/hosts, but who types that name wants other machines to connect.
+ */
+static const struct addrinfo *choose_listen(const char *host, const struct addrinfo *found)
+{
+	struct in_addr unused;
+
+	if (inet_aton(host, &unused) || strchr(host, ':') || strcasestr(host, "localhost") ||
+	    strcasestr(host, "loopback"))
+		return found;
+	while (found && is_loopback(found->ai_addr))
+		found = found->ai_next;
+	return found;
+}
+
 static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool listening,
 		     struct dst_addr *addr)
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV }, *found;
+	const struct addrinfo *chosen;
 	unsigned int port;
 	char service[8];
 	int err;
@@ -132,9 +159,15 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 		return dsti_error(handle, err == EAI_NONAME ? -ENOENT : -EHOSTUNREACH,
 				  "bad address '%s': host '%s': %s", parts->text, parts->host,
 				  gai_strerror(err));
-	addr->len = found->ai_addrlen;
-	memcpy(&addr->ss, found->ai_addr, found->ai_addrlen);
+	chosen = listening ? choose_listen(parts->host, found) : found;
+	if (chosen) {
+		addr->len = chosen->ai_addrlen;
+		memcpy(&addr->ss, chosen->ai_addr, chosen->ai_addrlen);
+	}
 	freeaddrinfo(found);
+	if (!chosen)
+		return bad_addr(handle, parts,
+				"this name has only a loopback address here, which no other machine can reach. Give the machine's IP address, or correct /etc/hosts. For this machine alone, give 127.0.0.1");
 	if (!listening)
 		keep_name(parts->host, addr);
 	return 0;
