@@ -17,6 +17,7 @@
 #include <linux/vm_sockets.h>
 
 #include "parse.h"
+#include "size.h"
 
 static const char *const schemes[] = {
 	[DST_TRANSPORT_TCP] = "dst", [DST_TRANSPORT_UNIX] = "dst+unix",
@@ -473,26 +474,10 @@ const char *dst_addr__text(const struct dst_addr *addr)
 
 int dst_size__parse(const char *text, uint64_t *bytes)
 {
-	static const char suffixes[] = "kMGTP";
-	const char *suffix;
-	uint64_t value;
-	unsigned int shift = 0;
-	char *end;
+	struct dsti_size size;
 
-	if (!isdigit((unsigned char)*text))
-		return -EINVAL;
-	errno = 0;
-	value = strtoull(text, &end, 10);
-	if (errno)
-		return -ERANGE;
-	if (*end) {
-		suffix = strchr(suffixes, *end == 'K' ? 'k' : *end);
-		if (!suffix || end[1])
-			return -EINVAL;
-		shift = 10 * (unsigned int)(suffix - suffixes + 1);
-	}
-	if (value > UINT64_MAX >> shift)
-		return -ERANGE;
-	*bytes = value << shift;
+	if (dsti_size_parse(text, &size))
+		return size.too_large ? -ERANGE : -EINVAL;
+	*bytes = size.bytes;
 	return 0;
 }

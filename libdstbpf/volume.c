@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "netlink_gen.h"
+#include "size.h"
 
 struct node_spec {
 	struct dsti_place place;
@@ -558,21 +559,23 @@ static int put_param_text(struct dst_handle *handle, struct nlmsghdr *nlh, const
 {
 	const char *value = strchr(text, '=');
 	char name[DST_PARAM_NAME_MAX + 2];
+	struct dsti_size number = { 0 };
 	struct nlattr *nest;
-	uint64_t number = 0;
+	const char *why;
 	int err;
 
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, "="), text);
 	err = dsti_check_name(handle, "parameter", name, DST_PARAM_NAME_MAX);
 	if (err)
 		return err;
-	if (value && dst_size__parse(value + 1, &number))
-		return dsti_error(handle, -EINVAL, "parameter %s: '%s' is not a number", name,
-				  value + 1);
+	why = value ? dsti_size_parse(value + 1, &number) : NULL;
+	if (why)
+		return dsti_error(handle, -EINVAL, "parameter %s: '%s' is not a number: %s", name,
+				  value + 1, why);
 	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_PARAM);
 	mnl_attr_put_strz(nlh, DST_A_PARAM_NAME, name);
 	if (value)
-		mnl_attr_put_u64(nlh, DST_A_PARAM_VALUE, number);
+		mnl_attr_put_u64(nlh, DST_A_PARAM_VALUE, number.bytes);
 	mnl_attr_nest_end(nlh, nest);
 	return 0;
 }

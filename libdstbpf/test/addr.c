@@ -159,10 +159,70 @@ static void sizes(void)
 	size("+1", -EINVAL, 0);
 	size(" 1", -EINVAL, 0);
 	size("1 ", -EINVAL, 0);
-	size("1kB", -EINVAL, 0);
-	size("1.5G", -EINVAL, 0);
 	size("0x10", -EINVAL, 0);
-	size("1m", -EINVAL, 0);
+	size("512B", 0, 512);
+	size("120 MiB", 0, 120 << 20);
+	size(".5T", 0, 512ULL << 30);
+	size("0.1k", 0, 103);
+	size("1.0000000000000000000000000000000000000001k", 0, 1025);
+	size("15.999999999999999999E", 0, UINT64_MAX);
+	size("15.9999999999999999999E", -ERANGE, 0);
+	size("1.5", -EINVAL, 0);
+	size("1.5B", -EINVAL, 0);
+	size("1.G", -EINVAL, 0);
+	size("1,5T", -EINVAL, 0);
+	size("1.000.000k", -EINVAL, 0);
+	size("1iB", -EINVAL, 0);
+	size("1GG", -EINVAL, 0);
+	size("1e3", -EINVAL, 0);
+}
+
+/* Multiplies the decimal digits of @number by 2^@shift, as on paper. Returns false at 2^64. */
+static bool on_paper(uint64_t number, int decimals, int shift, uint64_t *bytes)
+{
+	unsigned char digits[48] = { 0 };
+	bool rest = false;
+	int i, carry;
+
+	for (i = 0; number; number /= 10)
+		digits[i++] = number % 10;
+	while (shift--) {
+		for (i = 0, carry = 0; i < 48; i++, carry /= 10) {
+			carry += 2 * digits[i];
+			digits[i] = carry % 10;
+		}
+	}
+	for (i = 47, *bytes = 0; i >= decimals; i--)
+		if (__builtin_mul_overflow(*bytes, 10, bytes) ||
+		    __builtin_add_overflow(*bytes, digits[i], bytes))
+			return false;
+	for (; i >= 0; i--)
+		rest |= digits[i];
+	return !__builtin_add_overflow(*bytes, rest, bytes);
+}
+
+/* Each spelling of a random size gives the least number of bytes that is not below it. */
+static void random_sizes(void)
+{
+	static const char *const ends[] = { "", "B", "b", "i", "iB", "ib", "IB" };
+	int round, decimals, letter, len;
+	char digits[32], text[64];
+	uint64_t number, bytes;
+
+	srandom(1);
+	for (round = 0; round < 20000; round++) {
+		number = ((uint64_t)random() << 31 | (uint64_t)random()) >> random() % 62;
+		decimals = (int)(random() % 20);
+		letter = (int)(random() % 12);
+		len = snprintf(digits, sizeof(digits), "%0*llu", decimals + 1,
+			       (unsigned long long)number) - decimals;
+		snprintf(text, sizeof(text), "%.*s%s%s%c%s", len, digits, decimals ? "." : "",
+			 digits + len, "kKmMgGtTpPeE"[letter], ends[random() % 7]);
+		if (on_paper(number, decimals, 10 * (letter / 2 + 1), &bytes))
+			size(text, 0, bytes);
+		else
+			size(text, -ERANGE, 0);
+	}
 }
 
 /*
@@ -273,6 +333,7 @@ int main(void)
 		return 1;
 	addresses();
 	sizes();
+	random_sizes();
 	check_padding();
 	check_opts();
 	check_nodes();

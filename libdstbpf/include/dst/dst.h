@@ -211,8 +211,10 @@ const char *dst_addr__text(const struct dst_addr *addr);
 
 /**
  * dst_size__parse() - parse a size
- * @text:	a number with an optional suffix k, M, G, T or P (powers of 1024)
- * @bytes:	the result
+ * @text:	a number of bytes, or a number with a suffix k, M, G, T, P or E (powers of 1024).
+ *		The suffix may have either case, and B, i or iB after it. With a suffix, the number
+ *		may have a fraction, as in 1.5T
+ * @bytes:	the result, rounded up to a whole number
  *
  * Return: 0, -EINVAL if it is not a number, -ERANGE if it is too large.
  */
