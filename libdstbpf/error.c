@@ -9,6 +9,9 @@
 
 #include "parse.h"
 
+#define KERNEL_ENOTSUPP		524
+#define FIRST_LIBBPF_ERRNO	4000
+
 int dsti_error(struct dst_handle *handle, int err, const char *format, ...)
 {
 	va_list args;
@@ -19,6 +22,16 @@ int dsti_error(struct dst_handle *handle, int err, const char *format, ...)
 	handle->err = -err;
 	handle->advice = DST_ADVICE_NONE;
 	return err;
+}
+
+/* Like strerror(), for a negative errno. The kernel and libbpf have some that libc lacks. */
+const char *dsti_error_text(int err)
+{
+	if (err == -KERNEL_ENOTSUPP)
+		return strerror(EOPNOTSUPP);
+	if (-err >= FIRST_LIBBPF_ERRNO)
+		return "libbpf finds the file invalid";
+	return strerror(-err);
 }
 
 /* Reports that a dump has not found a volume. */

@@ -108,7 +108,7 @@ static int refusal(struct dst_handle *handle, int err, const struct nlmsghdr *re
 	if (err == -EPERM)
 		return dsti_error(handle, err, "this needs root privileges (%s)",
 				  "CAP_NET_ADMIN and CAP_SYS_ADMIN");
-	return dsti_error(handle, err, "the kernel refuses: %s", strerror(-err));
+	return dsti_error(handle, err, "the kernel refuses: %s", dsti_error_text(err));
 }
 
 /* Reads the result from the last message of an answer: NLMSG_ERROR or NLMSG_DONE. */

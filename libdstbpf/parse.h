@@ -74,6 +74,7 @@ struct dsti_rule {
 
 /* error.c: dsti_error() sets the error and returns @err */
 __printf(3, 4) int dsti_error(struct dst_handle *handle, int err, const char *format, ...);
+const char *dsti_error_text(int err);
 void dsti_not_running(struct dst_handle *handle, const char *volume);
 int dsti_check_name(struct dst_handle *handle, const char *what, const char *name, size_t max);
 

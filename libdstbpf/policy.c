@@ -361,7 +361,7 @@ static int replace_program(struct loading *load, const char *pin)
 	if (err)
 		err = dst_policy__for_each(load->handle, load->name, report_refusal, load) ?:
 		      dsti_error(load->handle, err, "can't replace policy %s: %s", load->name,
-				 strerror(-err));
+				 dsti_error_text(err));
 	else if (!is_pinned(load->pin_dir, id))
 		err = pin_policy(load, link, pin);
 	close(link);
@@ -380,7 +380,7 @@ static int explain_attach(const struct loading *load, int err)
 				  load->name, load->path, *abi);
 	return dsti_error(load->handle, err,
 			  "DST refuses policy %s of '%s': %s (see the kernel's log)", load->name,
-			  load->path, strerror(-err));
+			  load->path, dsti_error_text(err));
 }
 
 static int register_policy(struct loading *load, const char *pin)

@@ -99,7 +99,7 @@ int dsti_explain_open(struct dst_handle *handle, const char *path, int err)
 
 	if (!strstr(log, "struct_ops"))
 		return dsti_error(handle, err, "'%s' is not a BPF object file: %s", path,
-				  strerror(-err));
+				  dsti_error_text(err));
 	copy_line(log, strchrnul(strstr(log, "struct_ops"), '\n'), line);
 	return dsti_error(handle, err, "'%s' is no valid policy (%s). %s", path, line,
 			  "Begin each callback with DSTB_PROG()");
@@ -126,5 +126,5 @@ int dsti_explain_load(struct dst_handle *handle, const char *path, int err)
 				  path, word);
 	if (end)
 		return explain_verifier(handle, path, err, end);
-	return dsti_error(handle, err, "the kernel refuses '%s': %s", path, strerror(-err));
+	return dsti_error(handle, err, "the kernel refuses '%s': %s", path, dsti_error_text(err));
 }
