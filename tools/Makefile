@@ -18,13 +18,14 @@ CFLAGS ?= -O2 -g
 LIB := ../libdstbpf
 warnings := -Wall -Wextra -Wformat=2 -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-format-nonliteral
 override CFLAGS += -std=gnu11 $(warnings)
-override CPPFLAGS += -D_GNU_SOURCE '-D__printf(string, first)=__attribute__((format(printf, string, first)))' -I. -Idstctl -I$(LIB)/include -I../kmod -I../kmod/uapi
+override CPPFLAGS += -D_GNU_SOURCE '-D__printf(string, first)=__attribute__((format(printf, string, first)))' -I. -Idstctl -I$(LIB) -I$(LIB)/include -I../kmod -I../kmod/uapi
 ifeq ($(WERROR),1)
   override CFLAGS += -Werror
 endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
 objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
+objects += build/text.o build/text_file.o
 objects += build/blank.o build/proof.o build/record.o build/election.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
@@ -46,12 +47,16 @@ man7 := $(wildcard ../docs/man/*.7)
 # In a build for another architecture, EMULATOR runs its programs.
 run := LD_LIBRARY_PATH=$(LIB)/build $(EMULATOR) build/dstctl
 
-.PHONY: all install uninstall clean check lib always
+.PHONY: all install uninstall clean check lib libraries always
 all: build/dstctl build/dstctl.bash $(man8) $(units:%=build/%) $(scripts:%=build/%) build/$(rules)
 all: build/ocf-volume build/lvm-sync.so
 
 lib:
 	$(Q)$(MAKE) --no-print-directory -C $(LIB) V=$(V) WERROR=$(WERROR) PREFIX=$(PREFIX) all
+
+libraries:
+	$(Q)./need-libraries jansson:2.14 blkid:2.39 uuid:2.31 smartcols:2.29 libkeyutils:1.6 nettle:3.3
+$(objects): | libraries
 
 build:
 	$(Q)mkdir -p $@
@@ -74,7 +79,7 @@ build/record.o build/election.o: build/%.o: ../kmod/recovery/%.c Makefile | buil
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
-build/advice.o build/key_file.o: build/%.o: common/%.c Makefile | build
+build/advice.o build/key_file.o build/text.o build/text_file.o: build/%.o: common/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
@@ -117,7 +122,7 @@ build/$(rules): system/dst-node.rules.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
-build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/advice.o,$(objects)) | lib
+build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/advice.o build/text%.o,$(objects)) | lib
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build

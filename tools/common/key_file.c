@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -47,33 +48,49 @@ bool parse_secret(const char *text, struct dstb_secret *secret)
 	return true;
 }
 
+/* Reads the file of a key, and leaves the name of @key empty. Returns false after an error. */
+bool read_secrets(const char *path, struct dstb_key *key, struct file_error *error)
+{
+	char *text = read_text(path, error), *rest = text, *word;
+
+	*key = (struct dstb_key) { 0 };
+	while (!error->fault && (word = strtok_r(key->nr ? NULL : text, " \t\r\n", &rest)))
+		if (key->nr == DSTB_MAX_SECRETS || !parse_secret(word, &key->secrets[key->nr++]))
+			file_fails(error, FILE_DAMAGED,
+				   "%s is not a key: it must have 64 hexadecimal digits in each of 1 to 8 lines",
+				   path);
+	free(text);
+	return !error->fault;
+}
+
+/* Returns the next step for a key whose file is FILE_EMPTY or FILE_DAMAGED. */
+const char *key_advice(const struct file_error *error)
+{
+	if (error->fault == FILE_EMPTY)
+		return "Copy the file from another machine, or give all its machines a new secret with 'dstctl key replace'";
+	return "Correct the file. Or move it out of its folder, and get the key with 'dstctl key copy' or 'dstctl key replace'";
+}
+
 /* Returns false after an error. Then @error, which has @size bytes, has the message. */
 bool read_key(const char *folder, const char *name, struct dstb_key *key, char *error, size_t size)
 {
-	char path[PATH_MAX], word[2 * DST_WIRE_SECRET + 2];
-	bool valid = true;
+	struct file_error why;
+	char path[PATH_MAX];
 	struct stat st;
-	FILE *file;
+	bool valid;
 
-	*key = (struct dstb_key) { 0 };
-	snprintf(key->name, sizeof(key->name), "%s", name);
 	snprintf(path, sizeof(path), "%s/%s", folder, name);
-	if (!stat(path, &st) && st.st_mode & 077) {
+	valid = read_secrets(path, key, &why);
+	snprintf(key->name, sizeof(key->name), "%s", name);
+	if (!stat(path, &st) && st.st_mode & 077)
 		snprintf(error, size,
 			 "other users have access to the key %s: run 'chmod 600' on it", path);
-		return false;
-	}
-	file = fopen(path, "re");
-	if (!file) {
-		snprintf(error, size, "can't read %s: %s", path, strerror(errno));
-		return false;
-	}
-	while (valid && fscanf(file, "%65s", word) == 1)
-		valid = key->nr < DSTB_MAX_SECRETS && parse_secret(word, &key->secrets[key->nr++]);
-	fclose(file);
-	if (valid && key->nr)
+	else if (why.fault == FILE_EMPTY || why.fault == FILE_DAMAGED)
+		snprintf(error, size, "%s. %s", why.text, key_advice(&why));
+	else if (!valid)
+		snprintf(error, size, "%s", why.text);
+	else
 		return true;
-	snprintf(error, size, "%s is not a key: it must have 64 hexadecimal digits in %s", path,
-		 "each of 1 to 8 lines");
+	key->nr = 0;
 	return false;
 }

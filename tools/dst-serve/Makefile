@@ -16,7 +16,8 @@ CFLAGS ?= -O2 -g
 has = $(shell pkg-config --exists $(1) && echo 1)
 NBD ?= $(call has,libnbd)
 SYSTEMD ?= $(call has,libsystemd)
-libraries := gnutls nettle jansson $(if $(filter 1,$(NBD)),libnbd) $(if $(filter 1,$(SYSTEMD)),libsystemd)
+oldest := gnutls:3.6.5 nettle:3.3 jansson:2.11 $(if $(filter 1,$(NBD)),libnbd:1.4) $(if $(filter 1,$(SYSTEMD)),libsystemd:209)
+libraries := $(foreach library,$(oldest),$(firstword $(subst :, ,$(library))))
 top := ../..
 
 warnings := -Wall -Wextra -Wno-unused-parameter -Wformat=2 -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-format-nonliteral
@@ -33,7 +34,7 @@ endif
 # The module's own codec and rules, and the library's parsers.
 shared := $(addprefix kmod/,format/proof.c format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
 	$(patsubst $(top)/%,%,$(wildcard $(top)/kmod/arbiter/*.c)) $(addprefix libdstbpf/,addr.c rule.c error.c port_owner.c) tools/common/key_file.c \
-	tools/common/advice.c
+	$(addprefix tools/common/,advice.c text.c text_file.c)
 objects := $(patsubst %.c,build/%.o,$(sort $(addprefix tools/dst-serve/,$(wildcard *.c)) $(shared)))
 installed := bin/dst-serve share/man/man8/dst-serve.8 lib/systemd/system/dst-serve.service lib/sysusers.d/dst-serve.conf \
 	share/bash-completion/completions/dst-serve
@@ -43,8 +44,7 @@ all: build/dst-serve
 
 # Everything is built again when a setting changes.
 build/settings: always
-	$(Q)pkg-config --exists $(libraries) || { echo "make: dst-serve needs pkg-config, and the development files of: $(libraries)." \
-		"On Debian: apt install pkgconf libgnutls28-dev libjansson-dev" >&2; exit 1; }
+	$(Q)../need-libraries $(oldest) || { echo "make: on Debian, dst-serve needs: apt install pkgconf libgnutls28-dev libjansson-dev" >&2; exit 1; }
 	$(Q)mkdir -p build
 	$(Q)echo '$(libraries)' | cmp -s - $@ || echo '$(libraries)' > $@
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <sys/types.h>
 
+#include "common/text_file.h"
 #include "dst/dst.h"
 
 #define CONFIG_FOLDER	"/etc/dst"
@@ -94,6 +95,7 @@ const char *option(const struct context *ctx, const char *name);
 bool option_number(const struct context *ctx, const char *name, uint64_t min, uint64_t max,
 		   uint64_t *value);
 bool option_size(const struct context *ctx, const char *name, uint64_t *bytes);
+bool option_bytes(const struct context *ctx, const char *name, bool is_rate, uint64_t *bytes);
 #define MAX_WEIGHT	1000000
 bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, uint32_t *zone);
 bool parse_param(const struct context *ctx, const char *text,
