@@ -8,6 +8,7 @@
 
 #include "cmd/pooled.h"
 #include "commands.h"
+#include "common/io_class.h"
 #include "disk/disk.h"
 
 /* Accepts the path of a volume's device instead of its name. */
@@ -100,6 +101,7 @@ int main(int argc, char **argv)
 	struct context ctx = { .commands = all_commands };
 	int words, status;
 
+	use_default_io_class();
 	if (argc < 2) {
 		print_usage(all_commands, NULL);
 		return EXIT_USAGE;
