@@ -10,6 +10,7 @@
 
 #include "cli/cli.h"
 #include "common/advice.h"
+#include "common/text.h"
 
 static bool json_errors;
 
@@ -21,16 +22,16 @@ void print_errors_as_json(void)
 /* @code stays the same in later versions. The text may change. */
 void print_error(const char *code, const char *text)
 {
-	json_t *json;
+	json_t *json = json_pack("{s:o, s:s}", "error", clean_string(text, ""), "code", code);
 
 	fflush(stdout);
-	if (!json_errors) {
-		fprintf(stderr, "dstctl: %s\n", text);
-		return;
+	if (json_errors && json) {
+		json_dumpf(json, stderr, JSON_COMPACT);
+		fputc('\n', stderr);
+	} else {
+		fprintf(stderr, "dstctl: %s\n",
+			json_string_value(json_object_get(json, "error")) ?: "out of memory");
 	}
-	json = json_pack("{s:s, s:s}", "error", text, "code", code);
-	json_dumpf(json, stderr, JSON_COMPACT);
-	fputc('\n', stderr);
 	json_decref(json);
 }
 
@@ -52,6 +53,7 @@ int usage_error(const struct context *ctx, const char *format, ...)
 	va_start(args, format);
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
+	clean_text(text, "");
 	if (json_errors) {
 		print_error("usage", text);
 		return EXIT_USAGE;
@@ -82,7 +84,7 @@ int refuse_with(int err, const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	vprint_error(strerrorname_np(err), format, args);
+	vprint_error(strerrorname_np(err) ?: "refused", format, args);
 	va_end(args);
 	return EXIT_REFUSED;
 }

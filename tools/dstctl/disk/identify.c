@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "common/advice.h"
+#include "common/text.h"
 #include "disk/disk.h"
 
 #define SUPER_BYTES	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS * 512UL)
@@ -317,7 +318,7 @@ static char *describe_signature(blkid_probe probe)
 		len = asprintf(&text, "%s", type);
 	else
 		len = asprintf(&text, "a partition table (%s)", table ? table : "unknown");
-	return len < 0 ? NULL : text;
+	return len < 0 ? NULL : clean_text(text, "");
 }
 
 /* Returns what libblkid finds on a block device, or NULL. The caller frees it. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/control.h"
+#include "common/text.h"
 #include "disk/disk.h"
 #include "lib/name.h"
 
@@ -121,36 +122,12 @@ static char *ask(const char *socket_name, const char *verb, const char *export, 
 }
 
 /* Any user can send these texts, and they end up on terminals and in the metrics. */
-static void replace_control_characters(json_t *json)
-{
-	char *text = json_is_string(json) ? strdup(json_string_value(json)) : NULL, *at;
-	void *member;
-	size_t i;
-
-	for (at = text; at && *at; at++) {
-		/* In UTF-8, the second set of control characters begins with this byte. */
-		if ((uint8_t)*at == 0xc2 && (uint8_t)at[1] < 0xa0)
-			*at++ = '?';
-		else if ((uint8_t)*at >= ' ' && *at != 0x7f)
-			continue;
-		*at = '?';
-	}
-	if (text)
-		json_string_set(json, text);
-	free(text);
-	for (i = 0; i < json_array_size(json); i++)
-		replace_control_characters(json_array_get(json, i));
-	for (member = json_object_iter(json); member; member = json_object_iter_next(json, member))
-		replace_control_characters(json_object_iter_value(member));
-}
-
 static json_t *parse_answer(char *answer, size_t len)
 {
 	json_t *json = answer ? json_loadb(answer, len, 0, NULL) : NULL;
 
 	free(answer);
-	replace_control_characters(json);
-	return json;
+	return clean_json(json, "");
 }
 
 /* Root, the caller, and the user of dst-serve.service. */

@@ -15,6 +15,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "common/text.h"
 #include "pool/keys.h"
 
 /* The agent of a command whose machine has died keeps its lock for SILENCE_MS. */
@@ -26,7 +27,7 @@ static void reply(int status, json_t *output, const char *errors)
 {
 	lines_send(STDOUT_FILENO,
 		   kept(json_pack("{s:i, s:o?, s:o?}", "status", status, "output",
-				  output, "errors", json_string(errors))));
+				  output, "errors", clean_string(errors, "\n"))));
 }
 
 /* For the module, each network namespace is a machine. */
@@ -52,7 +53,7 @@ static json_t *own_file(void)
 
 static void send_hello(void)
 {
-	const json_t *config = kept(json_load_file(POOL_FILE, 0, NULL));
+	const json_t *config = kept(load_json(POOL_FILE));
 	struct utsname host;
 
 	uname(&host);
@@ -125,7 +126,7 @@ static void run(const struct context *ctx, json_t *command, bool text)
 	while (!program_wait(&program, KEEPALIVE_MS))
 		lines_send(STDOUT_FILENO, NULL);
 	reply(program.status,
-	      text ? json_string(program.output) : json_loads(program.output, 0, NULL),
+	      text ? clean_string(program.output, "\n") : json_loads(program.output, 0, NULL),
 	      program.errors);
 }
 

@@ -11,6 +11,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "common/text.h"
 #include "pool/cluster.h"
 
 #define SSH	"ssh -o BatchMode=yes -o ConnectTimeout=10"
@@ -68,6 +69,20 @@ void machine_store(struct machine *machine, const char *part, json_t *changes)
 	machine_request(machine, json_pack("{s:O}", "store", all));
 }
 
+/* Only the errors, and an output for people, have several lines. */
+static json_t *clean_reply(json_t *reply)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(reply, key, value) {
+		bool has_lines = !strcmp(key, "errors") || !strcmp(key, "output");
+
+		clean_json(value, has_lines && json_is_string(value) ? "\n" : "");
+	}
+	return reply;
+}
+
 /* Waits until each machine has replied, or is away. */
 static void await_replies(struct cluster *cluster)
 {
@@ -90,7 +105,7 @@ static void await_replies(struct cluster *cluster)
 				continue;
 			if (files[i].revents ? lines_read(&m->lines) :
 					       now_ms() < m->lines.heard_ms + SILENCE_MS)
-				m->reply = lines_take(&m->lines);
+				m->reply = clean_reply(lines_take(&m->lines));
 			else
 				disconnect(m);
 		}

@@ -122,11 +122,13 @@ void program_end(struct program *program, int ms)
 /* Returns the errors of a program that has ended, in one line without a full stop. */
 const char *program_error(const struct program *program)
 {
-	const char *text = join(split(textf("%.1000s", program->errors), " \r\n"), " ");
+	const json_t *words = split(textf("%.1000s", program->errors), " \t\r\n");
+	const char *text = json_string_value(kept(text_json(join(words, " ")))) ?: "";
 	int len = (int)strlen(text);
 
 	if (!len)
-		return textf("it has ended with status %d", program->status);
+		return textf("it has ended without a message, with the exit status %d",
+			     program->status);
 	return textf("%.*s", len - (text[len - 1] == '.'), text);
 }
 

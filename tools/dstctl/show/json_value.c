@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/text.h"
 #include "show/show.h"
 
 /* Prints the JSON and frees it. */
@@ -94,18 +95,8 @@ json_t *uuid_json(const uint8_t uuid[16])
 	return json_string(uuid_text(uuid, text));
 }
 
-/* A path or a message may not be UTF-8, which JSON requires. Then each byte above 127 is a '?'. */
+/* A path or a message may have any bytes, but goes into JSON and to terminals. */
 json_t *text_json(const char *text)
 {
-	json_t *json = json_string(text);
-	char *copy = json ? NULL : strdup(text), *at;
-
-	if (!copy)
-		return json;
-	for (at = copy; *at; at++)
-		if (*at & 0x80)
-			*at = '?';
-	json = json_string(copy);
-	free(copy);
-	return json;
+	return clean_string(text, "");
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/text.h"
 #include "show/show.h"
 
 /**
@@ -84,12 +85,14 @@ void table_print(struct table *table)
 void print_field(const char *key, const char *format, ...)
 {
 	va_list args;
+	char *text;
 
-	printf("%-16s", key);
 	va_start(args, format);
-	vprintf(format, args);
+	if (vasprintf(&text, format, args) < 0)
+		no_memory();
 	va_end(args);
-	putchar('\n');
+	printf("%-16s%s\n", key, clean_text(text, ""));
+	free(text);
 }
 
 /*
