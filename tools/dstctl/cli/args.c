@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "size.h"
 
 /* Returns the value of an option, "" for a flag, or NULL if it was not given. */
 const char *option(const struct context *ctx, const char *name)
@@ -78,20 +79,47 @@ bool option_number(const struct context *ctx, const char *name, uint64_t min, ui
 		return true;
 	if (parse_number(text, value) && *value >= min && *value <= max)
 		return true;
-	usage_error(ctx, "--%s: '%s' is not a number from %ju to %ju", name, text, (uintmax_t)min,
-		    (uintmax_t)max);
+	usage_error(ctx, "--%s: '%s' is not a %s from %ju to %ju", name, text,
+		    strpbrk(text, ".,") ? "whole number" : "number", (uintmax_t)min, (uintmax_t)max);
 	return false;
 }
 
-/* Like option_number(), for a size that is not 0. */
+static bool refuse_size(const struct context *ctx, const char *name, const char *why)
+{
+	usage_error(ctx, "--%s: '%s' is not a size: %s", name, option(ctx, name), why);
+	return false;
+}
+
+/* Like option_number(), for a size that is not 0. A fraction is rounded up to whole blocks. */
 bool option_size(const struct context *ctx, const char *name, uint64_t *bytes)
 {
+	struct dsti_size size = { .bytes = *bytes };
 	const char *text = option(ctx, name);
+	const char *why = text ? dsti_size_parse_blocks(text, &size) : NULL;
 
-	if (!text || (!dst_size__parse(text, bytes) && *bytes))
+	if (why)
+		return refuse_size(ctx, name, why);
+	*bytes = size.bytes;
+	return true;
+}
+
+/* Like option_size(), but does not round to blocks. With @is_rate, the size may end with "/s". */
+bool option_bytes(const struct context *ctx, const char *name, bool is_rate, uint64_t *bytes)
+{
+	const char *given = option(ctx, name), *why;
+	struct dsti_size size;
+	char *text;
+
+	if (!given)
 		return true;
-	usage_error(ctx, "--%s: '%s' is not a size (suffixes: k, M, G, T, P)", name, text);
-	return false;
+	text = strdupa(given);
+	if (is_rate && !strcmp(strchrnul(text, '/'), "/s"))
+		*strchrnul(text, '/') = '\0';
+	why = dsti_size_parse(text, &size) ?: size.bytes ? NULL : "it must be more than 0";
+	if (why)
+		return refuse_size(ctx, name, why);
+	*bytes = size.bytes;
+	return true;
 }
 
 /*
@@ -130,17 +158,19 @@ bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, 
 bool parse_param(const struct context *ctx, const char *text,
 		 char name[static DST_PARAM_NAME_MAX + 2], uint64_t *value)
 {
-	const char *equals = strchr(text, '=');
+	const char *equals = strchr(text, '='), *why;
+	struct dsti_size size;
 
 	if (!equals || equals == text) {
 		usage_error(ctx, "--param: '%s' is not KEY=VALUE", text);
 		return false;
 	}
-	if (dst_size__parse(equals + 1, value)) {
-		usage_error(ctx, "--param: '%s' is not a number (suffixes: k, M, G, T, P)",
-			    equals + 1);
+	why = dsti_size_parse(equals + 1, &size);
+	if (why) {
+		usage_error(ctx, "--param: '%s' is not a number: %s", equals + 1, why);
 		return false;
 	}
+	*value = size.bytes;
 	snprintf(name, DST_PARAM_NAME_MAX + 2, "%.*s", (int)(equals - text), text);
 	return true;
 }

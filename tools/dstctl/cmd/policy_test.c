@@ -11,6 +11,7 @@
 #include "cmd/cmd.h"
 #include "dst_disk.h"
 #include "dst_policy.h"
+#include "size.h"
 
 /**
  * struct test - the state of the command
@@ -52,7 +53,9 @@ static int take_nodes(struct test *test, const char *given)
 {
 	DST_OPTS(dst_trial_node_opts, node, .weight = DEFAULT_WEIGHT);
 	char *text = strdupa(given), *times;
+	struct dsti_size size;
 	uint64_t count = 1;
+	const char *why;
 
 	if (take_machine(test->ctx, text, &node.machine) ||
 	    !take_node_options(test->ctx, text, &node.weight, &node.zone))
@@ -60,11 +63,13 @@ static int take_nodes(struct test *test, const char *given)
 	times = strchr(text, 'x');
 	if (times)
 		*times = '\0';
-	if ((times && !parse_number(text, &count)) || !count ||
-	    dst_size__parse(times ? times + 1 : text, &node.size) || !node.size)
+	why = (times && !parse_number(text, &count)) || !count ? "the count is wrong" :
+	      dsti_size_parse_blocks(times ? times + 1 : text, &size);
+	if (why)
 		return usage_error(test->ctx,
-				   "'%s' is not [COUNTx]SIZE[,zone=N][,weight=N], such as 4x1T",
-				   given);
+				   "'%s' is not [COUNTx]SIZE[,zone=N][,weight=N], such as 4x1T: %s",
+				   given, why);
+	node.size = size.bytes;
 	if (count > DSTB_MAX_NODES - test->nr_nodes)
 		return usage_error(test->ctx, "a volume has at most %d nodes", DSTB_MAX_NODES);
 	while (count--)

@@ -175,7 +175,7 @@ static bool size_options(const struct context *ctx, struct dst_volume_opts *opts
 
 	if (!option_size(ctx, "size", &opts->size) ||
 	    !option_size(ctx, "max-size", &opts->max_size) ||
-	    !option_size(ctx, "block-size", &block))
+	    !option_bytes(ctx, "block-size", false, &block))
 		return false;
 	if (block && (block < 512 || block > 4096 || block & (block - 1))) {
 		usage_error(ctx, "--block-size: '%s' is not a power of two from 512 to 4k",

@@ -168,6 +168,7 @@ void print_trial(const json_t *report);
 uint64_t sub_sat(uint64_t total, uint64_t left);
 const char *shell_quote(const char *word);
 const char *size_text(uint64_t bytes, char buf[static 32]);
+uint64_t size_as_meant(const char *typed, uint64_t size, uint64_t current);
 const char *uuid_text(const uint8_t uuid[16], char buf[static 37]);
 const char *duration_text(uint64_t ms, char buf[static 32]);
 const char *rate_text(uint64_t bytes, char buf[static 32]);

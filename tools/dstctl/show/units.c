@@ -30,6 +30,22 @@ const char *size_text(uint64_t bytes, char buf[static 32])
 	return buf;
 }
 
+/*
+ * size_text() rounds. Returns @current if the size that a person has @typed is only that rounded
+ * form of @current. Otherwise returns @size, which is the value of @typed.
+ */
+uint64_t size_as_meant(const char *typed, uint64_t size, uint64_t current)
+{
+	uint64_t exact, printed;
+	char text[32];
+
+	if (!typed || !strchr(typed, '.') || dst_size__parse(typed, &exact) ||
+	    dst_size__parse(size_text(current, text), &printed) || exact != printed)
+		return size;
+	/* A size such as 1.5T asks for at least so much. */
+	return size < current || !strcmp(typed, text) ? current : size;
+}
+
 const char *uuid_text(const uint8_t uuid[16], char buf[static 37])
 {
 	char *p = buf;
