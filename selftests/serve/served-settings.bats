@@ -48,7 +48,7 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	refused "need all of" "${e[@]}" --listen ::1 --ca x
 	refused "may consist of" dst-serve e/ "$files/e" --listen ::1
 	refused "not a multiple of 4k" dst-serve e "$files/e" --listen ::1 --create 1000
-	refused "not a number with a suffix" dst-serve e "$files/e" --listen ::1 --create 128MB
+	refused "not a size: its suffix is unknown" dst-serve e "$files/e" --listen ::1 --create 128Q
 	refused "does not exist. --create" dst-serve e "$files/e" --listen ::1
 	refused "makes no devices" dst-serve e /dev/sdx --listen ::1 --create 4M
 	refused "neither a file nor" dst-serve e "$files" --listen ::1

@@ -10,6 +10,7 @@
 #include "common/key_file.h"
 #include "parse.h"
 #include "serve.h"
+#include "size.h"
 
 #define MAX_SESSIONS	1024
 
@@ -64,17 +65,15 @@ static bool check_access(const struct dstb_access *access, char *error)
 	return !why || fail(error, "%s", why);
 }
 
-static bool add_all(struct spec *spec, const json_t *list, const char *key,
+static bool add_all(struct spec *spec, const json_t *list,
 		    bool (*add)(struct spec *, const char *, char *), char *error)
 {
 	const json_t *item;
 	size_t i;
 
-	for (i = 0; (item = json_array_get(list, i)) && json_is_string(item); i++)
+	json_array_foreach(list, i, item)
 		if (!add(spec, json_string_value(item), error))
 			return false;
-	if (item || (list && !json_is_array(list)))
-		return fail(error, "\"%s\" must be an array of strings", key);
 	return true;
 }
 
@@ -84,6 +83,8 @@ static bool parse_store(struct store_config *store, const char *device, const ch
 	char *folder = *device == '/' ? NULL : getcwd(NULL, 0);
 	int len = snprintf(store->path, sizeof(store->path), "%s%s%s", folder ?: "",
 			   folder ? "/" : "", device);
+	struct dsti_size size;
+	const char *why;
 
 	free(folder);
 	if (!*device || len >= (int)sizeof(store->path))
@@ -94,10 +95,12 @@ static bool parse_store(struct store_config *store, const char *device, const ch
 			    COMMAND_SIZE - 1);
 	if (!create)
 		return true;
-	if (dst_size__parse(create, &store->create) || store->create >> 62)
-		return fail(error, "--create: '%s' is not a number with a suffix k, M, G or T",
-			    create);
-	if (!store->create || store->create % DST_WIRE_UNIT)
+	why = dsti_size_parse_blocks(create, &size) ?:
+	      size.bytes >> 62 ? "it is too large. The limit is 4E" : NULL;
+	if (why)
+		return fail(error, "--create: '%s' is not a size: %s", create, why);
+	store->create = size.bytes;
+	if (store->create % DST_WIRE_UNIT)
 		return fail(error, "--create: '%s' is not a multiple of 4k", create);
 	return !(store->read_only || *nbd) ||
 	       fail(error, "--create can't be combined with --read-only or --nbd");
@@ -106,19 +109,24 @@ static bool parse_store(struct store_config *store, const char *device, const ch
 /* An unknown key is an error, because a misspelled "allow" would let everybody in. */
 static bool parse_export(struct spec *spec, json_t *json, char *error)
 {
-	const char *name, *device, *create = NULL, *nbd = "";
+	static const struct key_type keys[] = {
+		NEEDED_TEXT_KEY("name"), NEEDED_TEXT_KEY("device"), ARRAY_KEY("listen", JSON_STRING),
+		ARRAY_KEY("allow", JSON_STRING), FLAG_KEY("tls"), FLAG_KEY("read_only"),
+		FLAG_KEY("shared"), NUMBER_KEY("max_sessions"), TEXT_KEY("create"), TEXT_KEY("nbd"),
+		{ 0 },
+	};
+	const char *name, *device, *create = NULL, *nbd = "", *why = check_keys(json, keys);
 	int tls = 0, read_only = 0, shared = 0, sessions = DSTB_DEFAULT_SESSIONS;
 	struct dstb_export_config *config = &spec->config;
 	json_t *listen = NULL, *allow = NULL;
-	json_error_t why;
 
-	if (json_unpack_ex(json, &why, JSON_STRICT, "{s:s,s:s,s?o,s?o,s?b,s?b,s?b,s?i,s?s,s?s}",
-			   "name", &name, "device", &device, "listen", &listen, "allow", &allow,
-			   "tls", &tls, "read_only", &read_only, "shared", &shared,
-			   "max_sessions", &sessions, "create", &create, "nbd", &nbd))
+	if (why)
 		return fail(error, "%s. An export needs name, device and listen. It may have %s",
-			    why.text,
-			    "allow, tls, read_only, shared, max_sessions, create and nbd");
+			    why, "allow, tls, read_only, shared, max_sessions, create and nbd");
+	json_unpack(json, "{s:s,s:s,s?o,s?o,s?b,s?b,s?b,s?i,s?s,s?s}", "name", &name, "device",
+		    &device, "listen", &listen, "allow", &allow, "tls", &tls, "read_only",
+		    &read_only, "shared", &shared, "max_sessions", &sessions, "create", &create,
+		    "nbd", &nbd);
 	if (dsti_check_name(&library, "export", name, DST_EXPORT_NAME_MAX))
 		return fail(error, "%s", library.error);
 	if (sessions < 1 || sessions > MAX_SESSIONS)
@@ -130,9 +138,9 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 	config->access.tls = tls;
 	spec->store.read_only = read_only;
 	return parse_store(&spec->store, device, create, nbd, error) &&
-	       add_all(spec, allow, "allow", add_rule, error) &&
+	       add_all(spec, allow, add_rule, error) &&
 	       check_access(&config->access, error) &&
-	       add_all(spec, listen, "listen", add_address, error) &&
+	       add_all(spec, listen, add_address, error) &&
 	       (config->nr_listen || fail(error, "missing option --listen ADDRESS"));
 }
 
@@ -156,24 +164,43 @@ static bool add_export(struct config *config, json_t *json, char *error)
 	return true;
 }
 
+static bool uses_key(const struct tls_files *files, const char *key)
+{
+	const struct config *config = container_of(files, struct config, tls);
+	const struct dstb_access *access;
+	size_t i, k;
+
+	for (i = 0; i < config->nr; i++) {
+		access = &config->specs[i].config.access;
+		for (k = 0; k < access->nr_rules; k++)
+			if (!strncmp(access->rules[k].name, "key:", 4) &&
+			    !strcmp(access->rules[k].name + 4, key))
+				return true;
+	}
+	return false;
+}
+
 /* Takes @json. Call config_free() afterwards, also after an error. */
 bool config_parse(struct config *config, json_t *json, char *error)
 {
+	static const struct key_type keys[] = {
+		{ .name = "exports", .type = JSON_ARRAY, .member = JSON_OBJECT, .needed = true },
+		TEXT_KEY("keys"), TEXT_KEY("ca"), TEXT_KEY("certificate"), TEXT_KEY("private_key"),
+		NUMBER_KEY("version"), ARRAY_KEY("policies", JSON_OBJECT),
+		ARRAY_KEY("volumes", JSON_OBJECT), { 0 },
+	};
+	json_t *list = json_object_get(json, "exports"), *export;
+	const char *why = check_keys(json, keys);
 	struct tls_files *files = &config->tls;
-	json_t *list, *ignored, *export;
 	bool has_keys = false;
-	json_error_t why;
 	size_t i;
 
-	*config = (struct config) { .json = json, .tls.keys = KEY_FOLDER };
-	if (json_unpack_ex(json, &why, JSON_STRICT, "{s:o,s?s,s?s,s?s,s?s,s?o,s?o,s?o}",
-			   "exports", &list, "keys", &files->keys, "ca", &files->ca,
-			   "certificate", &files->certificate, "private_key", &files->private_key,
-			   "version", &ignored, "policies", &ignored, "volumes", &ignored))
-		return fail(error, "%s. The file needs exports. It may have %s", why.text,
+	*config = (struct config) { .json = json, .tls = { .keys = KEY_FOLDER, .uses = uses_key } };
+	if (why)
+		return fail(error, "%s. The file needs exports. It may have %s", why,
 			    "keys, ca, certificate and private_key");
-	if (!json_is_array(list))
-		return fail(error, "\"exports\" must be an array");
+	json_unpack(json, "{s?s,s?s,s?s,s?s}", "keys", &files->keys, "ca", &files->ca,
+		    "certificate", &files->certificate, "private_key", &files->private_key);
 	config->specs = calloc(json_array_size(list) + 1, sizeof(*config->specs));
 	if (!config->specs)
 		return fail(error, "out of memory");

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/text.h"
 #include "log.h"
 
 #define STOP_SECONDS	2	/* for the last lines */
@@ -58,7 +59,7 @@ void say(const char *format, ...)
 	va_start(args, format);
 	vsnprintf(line, sizeof(line), format, args);
 	va_end(args);
-	dprintf(ends[1], "dst-serve: %s\n", line);
+	dprintf(ends[1], "dst-serve: %s\n", clean_text(line, "\n"));
 }
 
 /* Puts a message into @error, and returns false. Any thread. */

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/io_class.h"
+#include "common/text_file.h"
 #include "serve.h"
 
 #ifdef WITH_SYSTEMD
@@ -39,16 +41,15 @@ static u64 failed_before;	/* exports_failed_last_flushes() when stop() began */
 /* The options of the command line replace those in the file. */
 static json_t *read_settings(char *error)
 {
-	json_error_t why;
+	struct file_error why;
 	json_t *json;
 
 	if (!options.file)
 		return json_incref(options.json);
-	json = json_load_file(options.file, JSON_REJECT_DUPLICATES, &why);
-	if (!json && why.line > 0)
-		fail(error, "line %d: %s", why.line, why.text);
-	else if (!json)
-		fail(error, "%s", why.text);
+	json = read_json(options.file, &why);
+	if (!json)
+		fail(error, "%s%s", why.text,
+		     why.fault == FILE_DAMAGED || why.fault == FILE_EMPTY ? ". Correct the file" : "");
 	json_object_update(json, options.json);
 	return json;
 }
@@ -60,7 +61,9 @@ static bool load(void)
 	char error[ERROR_SIZE];
 	json_t *json = read_settings(error);
 
-	if (!json || !config_parse(&fresh, json, error))
+	if (!json)
+		say("%s", error);
+	else if (!config_parse(&fresh, json, error))
 		say("%s%s%s", options.file ?: "", options.file ? ": " : "", error);
 	else if (!tls_load(&fresh.tls, error))
 		say("%s", error);
@@ -245,6 +248,7 @@ int main(int argc, char **argv)
 
 	if (status >= 0)
 		return status;
+	use_default_io_class();
 	if (!load())
 		return EXIT_FAILURE;
 	if (options.check)

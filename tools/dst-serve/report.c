@@ -4,14 +4,9 @@
  */
 #include <unistd.h>
 
+#include "common/text.h"
 #include "parse.h"
 #include "serve.h"
-
-/* A path need not be UTF-8, which JSON requires. */
-static json_t *text_json(const char *text)
-{
-	return json_string(text) ?: json_string("?");
-}
 
 static json_t *session_json(const struct session *sess)
 {
@@ -58,10 +53,10 @@ static json_t *settings_json(const struct export *exp)
 	u32 i;
 
 	for (i = 0; i < exp->spec.config.nr_listen; i++)
-		json_array_append_new(listen, text_json(exp->spec.listen[i]));
+		json_array_append_new(listen, clean_string(exp->spec.listen[i], ""));
 	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:b, s:i, s:b, s:o}", "name", config->name,
-			 "device", text_json(exp->spec.store.path),
-			 "nbd", text_json(exp->spec.store.nbd), "listen", listen,
+			 "device", clean_string(exp->spec.store.path, ""),
+			 "nbd", clean_string(exp->spec.store.nbd, ""), "listen", listen,
 			 "read_only", config->read_only, "shared", config->shared,
 			 "max_sessions", config->max_sessions, "tls", config->access.tls,
 			 "allow", allow_json(&config->access));
@@ -85,7 +80,7 @@ static json_t *state_json(const struct export *exp)
 			 "provisioning", "unknown",
 			 "silence_ms", (json_int_t)(silence == DST_WIRE_RELEASED ? 0 : silence),
 			 "released", silence == DST_WIRE_RELEASED, "pid", getpid(),
-			 "error", text_json(export_error(exp)),
+			 "error", clean_string(export_error(exp), ""),
 			 "suspended", exp->goal != GOAL_SERVE,
 			 "size", (json_int_t)(exp->arb.limits.size << 9),
 			 "block_size", exp->arb.limits.block_size, "rejected", (json_int_t)rejected,

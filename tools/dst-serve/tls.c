@@ -92,22 +92,30 @@ static int give_key(gnutls_session_t session, const char *identity, gnutls_datum
 	return 0;
 }
 
-static bool read_keys(struct credentials *cred, const char *folder, struct dirent **entries, int nr,
-		      char *error)
+static bool read_keys(struct credentials *cred, const struct tls_files *files,
+		      struct dirent **entries, int nr, char *error)
 {
-	struct dstb_key *key;
+	const char *name;
+	int i;
 
 	if (gnutls_psk_allocate_server_credentials(&cred->psk))
 		return fail(error, "out of memory");
 	gnutls_psk_set_server_credentials_function(cred->psk, give_key);
-	for (key = cred->keys; cred->nr_keys < nr; key++)
-		if (!read_key(folder, entries[cred->nr_keys++]->d_name, key, error, ERROR_SIZE))
+	for (i = 0; i < nr; i++) {
+		name = entries[i]->d_name;
+		if (read_key(files->keys, name, &cred->keys[cred->nr_keys], error, ERROR_SIZE))
+			cred->nr_keys++;
+		else if (files->uses(files, name))
 			return false;
+		else
+			say("warning: no export uses this key: %s", error);
+	}
 	return true;
 }
 
-static struct credentials *load_keys(const char *folder, char *error)
+static struct credentials *load_keys(const struct tls_files *files, char *error)
 {
+	const char *folder = files->keys;
 	struct dirent **entries = NULL;
 	int nr = folder ? scan_keys(folder, &entries) : 0;
 	struct credentials *cred;
@@ -122,7 +130,7 @@ static struct credentials *load_keys(const char *folder, char *error)
 		cred->users = 1;
 	else
 		fail(error, "out of memory");
-	if (cred && !read_keys(cred, folder, entries, nr, error)) {
+	if (cred && !read_keys(cred, files, entries, nr, error)) {
 		put_credentials(cred);
 		cred = NULL;
 	}
@@ -155,7 +163,7 @@ static bool load_certificate(struct credentials *cred, const struct tls_files *f
 /* Replaces the keys and certificates. After an error, the old ones stay. */
 bool tls_load(const struct tls_files *files, char *error)
 {
-	struct credentials *cred = load_keys(files->keys, error);
+	struct credentials *cred = load_keys(files, error);
 
 	if (!cred || !load_certificate(cred, files, error)) {
 		put_credentials(cred);

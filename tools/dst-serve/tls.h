@@ -10,12 +10,16 @@
 #include "format/proof.h"
 #include "loop.h"
 
-/* Paths of the folder with pre-shared keys, and of three PEM files. Each may be NULL. */
+/*
+ * Paths of the folder with pre-shared keys, and of three PEM files. Each may be NULL. A key that
+ * can't be read is an error only if an export "uses" it.
+ */
 struct tls_files {
 	const char *keys;
 	const char *ca;
 	const char *certificate;
 	const char *private_key;
+	bool (*uses)(const struct tls_files *files, const char *key);
 };
 
 struct tls;
