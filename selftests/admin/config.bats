@@ -345,7 +345,7 @@ leaves() { in_ns "$1" /usr/lib/dst/leave; }
 		dstctl export remove e
 	done
 	jq '.later = []' "$config" > "$config.new"
-	refused "the configuration: unknown key .later" dstctl config restore "$config.new"
+	refused "config.new: unknown key .later" dstctl config restore "$config.new"
 	intact
 }
 

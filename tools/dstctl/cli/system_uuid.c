@@ -20,14 +20,14 @@
 #define SAVED_UUID	CONFIG_FOLDER "/system-uuid"
 #define UUID_TEXT_SIZE	37
 
-/* Returns false if the file is missing or empty. */
+/* Returns false if the file is missing or empty. A damaged one gives a text that is no UUID. */
 static bool read_uuid(const char *path, char uuid[static UUID_TEXT_SIZE])
 {
-	FILE *file = fopen(path, "re");
-	bool found = file && fscanf(file, "%36s", uuid) == 1;
+	struct file_error error;
+	char *text = read_text(path, &error);
+	bool found = (text || error.fault == FILE_DAMAGED) && sscanf(text ?: "?", "%36s", uuid) == 1;
 
-	if (file)
-		fclose(file);
+	free(text);
 	return found;
 }
 

@@ -13,6 +13,7 @@
 
 #define CONFIG_VERSION	1
 #define SERVICES_FOLDER	CONFIG_FOLDER "/services"	/* a file for each volume, a unit a line */
+#define CURRENT_FOLDER	CONFIG_FOLDER "/current"	/* see current_disks.c */
 
 /**
  * struct saved - a policy, export or volume of the configuration
@@ -44,7 +45,11 @@ int write_config(const json_t *all, const char *path);
 int write_json(const json_t *json, const char *path);
 int save_exported_node(const struct context *ctx, const char *export);
 
+/* file_problems.c */
+json_t *broken_files(void);
+
 /* settings.c */
+bool config_mentions(const char *word);
 int check_rename(const struct context *ctx, const char *old, const char *name);
 int update_saved(const char *kind, const char *id, const json_t *now, const char *const *keys);
 

@@ -11,42 +11,36 @@
 #include "cmd/config.h"
 #include "pool/words.h"
 
-struct key {
-	const char *name;
-	json_type type;		/* JSON_TRUE also stands for false */
+static const struct key_type top_keys[] = {
+	NUMBER_KEY("version"), ARRAY_KEY("policies", JSON_OBJECT), ARRAY_KEY("exports", JSON_OBJECT),
+	ARRAY_KEY("volumes", JSON_OBJECT), { 0 },
 };
 
-static const struct key top_keys[] = {
-	{ "version", JSON_INTEGER }, { "policies", JSON_ARRAY }, { "exports", JSON_ARRAY },
-	{ "volumes", JSON_ARRAY }, { 0 },
+static const struct key_type policy_keys[] = { TEXT_KEY("name"), { 0 } };
+
+static const struct key_type export_keys[] = {
+	TEXT_KEY("name"), NEEDED_TEXT_KEY("device"), ARRAY_KEY("listen", JSON_STRING),
+	ARRAY_KEY("allow", JSON_STRING), FLAG_KEY("tls"), FLAG_KEY("read_only"), FLAG_KEY("shared"),
+	NUMBER_KEY("max_sessions"), { 0 },
 };
 
-static const struct key policy_keys[] = { { "name", JSON_STRING }, { 0 } };
-
-static const struct key export_keys[] = {
-	{ "name", JSON_STRING }, { "device", JSON_STRING }, { "listen", JSON_ARRAY },
-	{ "allow", JSON_ARRAY }, { "tls", JSON_TRUE }, { "read_only", JSON_TRUE },
-	{ "shared", JSON_TRUE }, { "max_sessions", JSON_INTEGER }, { 0 },
+static const struct key_type volume_keys[] = {
+	TEXT_KEY("name"), TEXT_KEY("uuid"), TEXT_KEY("policy"), OBJECT_KEY("params", JSON_INTEGER),
+	ARRAY_KEY("nodes", JSON_OBJECT), FLAG_KEY("raw"), FLAG_KEY("read_only"), FLAG_KEY("shared"),
+	FLAG_KEY("attached"), FLAG_KEY("prefer"), FLAG_KEY("client"), TEXT_KEY("key"),
+	NUMBER_KEY("connections"), FLAG_KEY("no_wait"), FLAG_KEY("data_digest"),
+	NUMBER_KEY("io_timeout_ms"), FLAG_KEY("scan_contents"), { 0 },
 };
 
-static const struct key volume_keys[] = {
-	{ "name", JSON_STRING }, { "uuid", JSON_STRING }, { "policy", JSON_STRING },
-	{ "params", JSON_OBJECT }, { "nodes", JSON_ARRAY }, { "raw", JSON_TRUE },
-	{ "read_only", JSON_TRUE }, { "shared", JSON_TRUE }, { "attached", JSON_TRUE },
-	{ "prefer", JSON_TRUE }, { "client", JSON_TRUE }, { "key", JSON_STRING },
-	{ "connections", JSON_INTEGER }, { "no_wait", JSON_TRUE }, { "data_digest", JSON_TRUE },
-	{ "io_timeout_ms", JSON_INTEGER }, { "scan_contents", JSON_TRUE }, { 0 },
-};
-
-static const struct key node_keys[] = {
-	{ "where", JSON_STRING }, { "uuid", JSON_STRING }, { "weight", JSON_INTEGER },
-	{ "zone", JSON_INTEGER }, { "witness", JSON_TRUE }, { 0 },
+static const struct key_type node_keys[] = {
+	TEXT_KEY("where"), TEXT_KEY("uuid"), NUMBER_KEY("weight"), NUMBER_KEY("zone"),
+	FLAG_KEY("witness"), { 0 },
 };
 
 static const struct {
 	const char *array;
 	const char *kind;
-	const struct key *keys;
+	const struct key_type *keys;
 } kinds[] = {
 	{ "policies", "policy", policy_keys },
 	{ "exports", "export", export_keys },
@@ -56,27 +50,6 @@ static const struct {
 #define NR_KINDS	(sizeof(kinds) / sizeof(*kinds))
 
 /* Each function returns NULL, or what is wrong. */
-
-static const char *check_keys(const json_t *object, const struct key *keys)
-{
-	static const char *const types[] = {
-		[JSON_OBJECT] = "an object", [JSON_ARRAY] = "an array", [JSON_STRING] = "a string",
-		[JSON_INTEGER] = "a whole number", [JSON_TRUE] = "true or false",
-	};
-	const struct key *key;
-	const char *name;
-	json_t *value;
-
-	json_object_foreach((json_t *)object, name, value) {
-		for (key = keys; key->name && strcmp(key->name, name); key++)
-			;
-		if (!key->name)
-			return textf("unknown key \"%s\". Correct it, or upgrade DST", name);
-		if (key->type != (json_is_boolean(value) ? JSON_TRUE : json_typeof(value)))
-			return textf("\"%s\" is not %s", name, types[key->type]);
-	}
-	return NULL;
-}
 
 /* Checks the version, the arrays and the names. If this fails, nothing in the file can start. */
 const char *config_check_frame(const json_t *all)

@@ -47,6 +47,7 @@ struct item {
 /**
  * struct plan - all objects to restore
  * @ctx:	the command line
+ * @path:	of the configuration
  * @nr:		number of objects
  * @items:	the policies, then the exports, then the volumes
  * @inventory:	the disks of this machine
@@ -56,6 +57,7 @@ struct item {
  */
 struct plan {
 	const struct context *ctx;
+	const char *path;
 	size_t nr;
 	struct item *items;
 	struct inventory inventory;
@@ -318,7 +320,7 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, enu
 		json = json_array_get(array, i);
 		why = config_check_entry(key, json);
 		if (why)
-			refuse("%s", why);
+			refuse("%s: %s", plan->path, why);
 		items[plan->nr++] = (struct item){
 			.saved = { .name = json_text(json, "name"), .json = json }, .kind = kind,
 			.state = why ? GIVEN_UP : WAITING,
@@ -329,13 +331,11 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, enu
 
 static int make_plan(struct plan *plan, const json_t *all)
 {
-	if (config_check_frame(all))
-		return refuse("the configuration: %s", config_check_frame(all));
 	if (plan_array(plan, all, "policies", POLICY) || plan_array(plan, all, "exports", EXPORT) ||
 	    plan_array(plan, all, "volumes", VOLUME))
 		return EXIT_REFUSED;
 	if (config_check_top(all))
-		plan->status = refuse("the configuration: %s", config_check_top(all));
+		plan->status = refuse("%s: %s", plan->path, config_check_top(all));
 	return 0;
 }
 
@@ -377,6 +377,32 @@ static int report_failures(const struct plan *plan)
 	return status;
 }
 
+/* Returns the configuration, or NULL after an error. The pool needs none, so it gets an empty one. */
+static json_t *read_config(struct plan *plan)
+{
+	bool with_pool = !plan->ctx->nargs && path_exists(POOL_FILE);
+	struct file_error error;
+	json_t *all = read_json(plan->path, &error);
+
+	if (all && !config_check_frame(all))
+		return all;
+	if (all)
+		file_fails(&error, FILE_DAMAGED, "%s: %s", plan->path, config_check_frame(all));
+	json_decref(all);
+	if (error.fault == FILE_EMPTY)
+		plan->status = refuse("%s. Restore it from a backup, or start all volumes and exports, and run 'dstctl config save'",
+				      error.text);
+	else if (error.fault == FILE_DAMAGED)
+		plan->status = refuse("%s. Nothing in the file starts until you correct it",
+				      error.text);
+	else if (error.fault == FILE_UNREADABLE || !with_pool)
+		plan->status = refuse("%s", error.text);
+	if (!with_pool)
+		return NULL;
+	return json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies", "exports",
+			 "volumes");
+}
+
 /*
  * Volumes must not wait for ssh, so pending notes are applied after they have started. If a note
  * had work to do, this returns -EAGAIN without a report: a volume that has failed to start may be
@@ -384,24 +410,15 @@ static int report_failures(const struct plan *plan)
  */
 static int restore(struct context *ctx, bool catches_up)
 {
-	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
-	struct plan plan = { .ctx = ctx };
-	json_error_t error;
-	json_t *all;
+	struct plan plan = { .ctx = ctx, .path = ctx->nargs ? ctx->args[0] : CONFIG_FILE };
+	json_t *all = read_config(&plan);
 	int status;
 	size_t i;
 
-	all = strcmp(path, "-") ? json_load_file(path, JSON_REJECT_DUPLICATES, &error) :
-				  json_loadf(stdin, JSON_REJECT_DUPLICATES, &error);
-	if (!all && !ctx->nargs && errno == ENOENT && !path_exists(path) && path_exists(POOL_FILE))
-		all = json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies",
-				"exports", "volumes");
-	if (!all && error.line < 0)
-		return refuse("can't read %s: %s", path, strerror(errno));
 	if (!all)
-		return refuse("%s, line %d: %s", path, error.line, error.text);
+		return EXIT_REFUSED;
 	if (!ctx->nargs)
-		plan.status = restore_pool(all);
+		plan.status |= restore_pool(all);
 	plan.inventory.config = all;
 	status = make_plan(&plan, all);
 	if (!status) {

@@ -285,7 +285,7 @@ static const json_t *load_origin(const struct context *ctx, struct pool *pool)
 		json_object_set(copy, word_at(parts, 0), json_array_get(parts, 1));
 	}
 	json_object_set_new(copy, "name", json_string(ctx->args[0]));
-	*pool = (struct pool){ .config = kept(json_load_file(POOL_FILE, 0, NULL)) };
+	*pool = (struct pool){ .config = kept(load_json(POOL_FILE)) };
 	if (i && pool->config && !strcmp(snapshot_name(copy), textf("%s+", ctx->args[0])))
 		return copy;
 	if (pool_load(pool))

@@ -3,8 +3,9 @@
  * Lets a mirror of local disks start at boot with half of them, but never with the older half.
  *
  * Half of the disks can't start without the other half, unless that is forced. So a disk whose last
- * record is a clean stop is current, unless a forced start has left it out. A file in NOTES lists
- * the disks that this machine knows were not left out. Each forced start removes the file first.
+ * record is a clean stop is current, unless a forced start has left it out. A file in
+ * CURRENT_FOLDER lists the disks that this machine knows were not left out. Each forced start
+ * removes the file first.
  *
  * After a crash, a disk can't tell whether the volume had gone on without it.
  */
@@ -18,11 +19,9 @@
 
 #include "cmd/config.h"
 
-#define NOTES	CONFIG_FOLDER "/current"
-
 static const char *note_path(const char *volume, char path[static PATH_MAX])
 {
-	snprintf(path, PATH_MAX, NOTES "/%s.json", strchr(volume, '/') ? "" : volume);
+	snprintf(path, PATH_MAX, CURRENT_FOLDER "/%s.json", strchr(volume, '/') ? "" : volume);
 	return path;
 }
 
@@ -52,16 +51,17 @@ static json_t *current_nodes(const json_t *volume, json_t *before)
 void note_current_disks(const struct context *ctx, const char *name)
 {
 	json_t *volumes = running_status(ctx, name), *uuids, *before;
+	struct file_error error;
 	const json_t *volume;
 	char path[PATH_MAX];
 	size_t i;
 
 	json_array_foreach(volumes, i, volume) {
-		before = json_load_file(note_path(json_text(volume, "name"), path), 0, NULL);
+		before = read_json(note_path(json_text(volume, "name"), path), &error);
 		uuids = current_nodes(volume, before);
-		if (uuids && !json_equal(uuids, before)) {
+		if (uuids && !must_keep(&error) && !json_equal(uuids, before)) {
 			mkdir(CONFIG_FOLDER, 0755);
-			mkdir(NOTES, 0755);
+			mkdir(CURRENT_FOLDER, 0755);
 			json_dump_file(uuids, path, JSON_INDENT(2));
 		}
 		json_decref(before);
@@ -84,7 +84,8 @@ int forget_current_disks(const char *volume)
 {
 	char path[PATH_MAX];
 
-	if (!path_exists(note_path(volume, path)) || (!unlink(path) && !sync_folder(NOTES)))
+	if (!path_exists(note_path(volume, path)) ||
+	    (!unlink(path) && !sync_folder(CURRENT_FOLDER)))
 		return 0;
 	return refuse("can't remove %s: %s. %s", path, strerror(errno),
 		      "With it, an old disk could start the volume at boot. Make it writable");
@@ -113,7 +114,7 @@ static bool is_current(const struct dstb_super *super, const json_t *note)
 bool are_current_half(const char *volume, const struct scan *scan)
 {
 	char path[PATH_MAX];
-	json_t *note = json_load_file(note_path(volume, path), 0, NULL);
+	json_t *note = load_json(note_path(volume, path));
 	bool current = scan->nr && 2 * scan->nr >= newest_super(scan)->label.record.nr;
 	size_t i;
 

@@ -51,7 +51,7 @@ static int print_first(const struct context *ctx, const json_t *exports)
 
 int export_probe(struct context *ctx)
 {
-	json_t *config = json_load_file(CONFIG_FILE, 0, NULL), *exports = json_array();
+	json_t *config = load_json(CONFIG_FILE), *exports = json_array();
 	int status;
 
 	if (module_is_loaded())

@@ -136,10 +136,14 @@ int machine_sync(struct context *ctx)
 {
 	static struct cluster cluster;
 	const struct machine *m;
+	struct file_error error;
 	json_t *notes, *note;
 	bool worked;
 	size_t i;
 
+	kept(cluster_file_load(&error));
+	if (must_keep(&error))
+		return refuse("%s. %s", error.text, CLUSTER_FILE_ADVICE);
 	if (option(ctx, "if-pending"))
 		return is_idle(&cluster) ? log_missing_ssh(&cluster) : sync_all(&cluster, &worked);
 	if (cluster_reach(&cluster, split(option(ctx, "on"), ",")) || sync_all(&cluster, &worked))

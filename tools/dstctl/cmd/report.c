@@ -156,23 +156,36 @@ static json_t *broken_config(const char *summary, const char *why)
 	json_t *volume = stopped_status(CONFIG_FILE, NULL, summary);
 
 	add_problem(json_object_get(volume, "problems"), "config-broken",
-		    "%s. Repair it, or start all volumes and exports, and %s", why,
-		    "run 'dstctl config save'");
+		    "%s. Repair the file. Or move it away, start all volumes and exports, and run 'dstctl config save'",
+		    why);
 	return volume;
+}
+
+static void add_broken_files(json_t *volumes)
+{
+	json_t *files = broken_files(), *file, *entry;
+	size_t i;
+
+	json_array_foreach(files, i, file) {
+		entry = stopped_status("", NULL, "");
+		json_object_update(entry, file);
+		json_array_append_new(volumes, entry);
+	}
+	json_decref(files);
 }
 
 /* Appends what is saved and not in @volumes: all of it, or the volume with @name. */
 static void add_missing(const struct context *ctx, json_t *volumes, const char *name)
 {
-	json_error_t error;
-	json_t *config = json_load_file(CONFIG_FILE, JSON_REJECT_DUPLICATES, &error);
+	const char *summary = path_exists(POOL_FILE) ? "only the pool starts at boot" :
+						       "nothing starts at boot";
+	struct file_error error;
+	json_t *config = read_json(CONFIG_FILE, &error);
 	const json_t *all = json_object_get(config, "volumes"), *saved;
 	size_t i;
 
-	if (!config && !name && path_exists(CONFIG_FILE))
-		json_array_append_new(volumes,
-				      broken_config("nothing starts at boot",
-						    textf("it can't be read: %s", error.text)));
+	if (!config && !name && error.fault != FILE_MISSING)
+		json_array_append_new(volumes, broken_config(summary, error.text));
 	if (config && !name && config_check(config))
 		json_array_append_new(volumes, broken_config("not all starts at boot",
 							     config_check(config)));
@@ -184,6 +197,8 @@ static void add_missing(const struct context *ctx, json_t *volumes, const char *
 					      not_running(json_text(saved, "name"), saved));
 	if (!name)
 		add_missing_exports(ctx, volumes, config);
+	if (!name)
+		add_broken_files(volumes);
 	if (!name && needs_module(config))
 		add_module_status(volumes);
 	json_decref(config);

@@ -15,6 +15,17 @@
 #define MIN_RESYNC_LIMIT	(64 << 10)	/* a smaller one probably lacks its suffix */
 #define MIN_DIRTY_LIMIT		(1024 << 20)	/* less probably lacks its suffix */
 
+/* Returns false if CONFIG_FILE can't have an entry with this @word, although it can't be parsed. */
+bool config_mentions(const char *word)
+{
+	struct file_error error;
+	char *text = read_text(CONFIG_FILE, &error);
+	bool found = text ? !!strstr(text, word) : must_keep(&error);
+
+	free(text);
+	return found;
+}
+
 /*
  * Finds the entry of the saved configuration in the array @kind that has the same @id as @now, and
  * gives it the @keys of @now. Without @keys, it removes that entry. Returns an exit status.
@@ -23,16 +34,20 @@ int update_saved(const char *kind, const char *id, const json_t *now, const char
 {
 	int status = 0, lock = lock_file("config", true);
 	json_t *config, *saved, *entry;
+	struct file_error error;
 	size_t i;
 
-	config = json_load_file(CONFIG_FILE, 0, NULL);
+	config = read_json(CONFIG_FILE, &error);
 	saved = json_find(json_object_get(config, kind), id, json_text(now, id));
 	json_array_foreach(json_object_get(config, kind), i, entry)
 		if (entry == saved && !keys)
 			json_array_remove(json_object_get(config, kind), i);
 	for (; saved && keys && *keys; keys++)
 		json_object_set(saved, *keys, json_object_get(now, *keys));
-	if (config ? saved && write_config(config, CONFIG_FILE) : path_exists(CONFIG_FILE))
+	if (must_keep(&error) && config_mentions(json_text(now, id)))
+		status = refuse("the change is made, but not saved: %s. Correct the file, and repeat the command",
+				error.text);
+	else if (saved && write_config(config, CONFIG_FILE))
 		status = refuse("the change is made, but not saved. Run 'dstctl config save'");
 	json_decref(config);
 	if (lock >= 0)
@@ -107,7 +122,8 @@ static int check_saved(const json_t *config, const char *old, const char *new)
 /* Refuses if something on this machine depends on the @old name. Returns an exit status. */
 int check_rename(const struct context *ctx, const char *old, const char *name)
 {
-	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	struct file_error error;
+	json_t *config = read_json(CONFIG_FILE, &error);
 	int err = check_saved(config, old, name);
 
 	json_decref(config);
@@ -115,6 +131,10 @@ int check_rename(const struct context *ctx, const char *old, const char *name)
 		err = dst_export__for_each(ctx->dst, NULL, check_export, (void *)old);
 	if (!err)
 		err = dst_node__for_each(ctx->dst, NULL, check_node, (void *)old);
+	if (!err && must_keep(&error) &&
+	    (config_mentions(textf(LINK_FOLDER "%s", old)) ||
+	     config_mentions(textf("\"%s\"", old)) || config_mentions(textf("\"%s\"", name))))
+		err = refuse("%s. Correct the file first: it may have one of the names", error.text);
 	return err < 0 ? refused(ctx) : err;
 }
 
@@ -151,14 +171,22 @@ static bool take_timeouts(const struct context *ctx, struct dst_volume_settings 
 	return true;
 }
 
+/* Who types a word or 0 needs to hear of 'none' or 'default', and not of the form of a size. */
+static bool is_number(const char *limit)
+{
+	return strpbrk(limit, "123456789");
+}
+
 static bool take_limit(const struct context *ctx, struct dst_volume_settings *settings)
 {
 	const char *limit = option(ctx, "resync-limit");
 
 	settings->has_resync_limit = limit;
-	if (!limit || !strcmp(limit, "none") ||
-	    (!dst_size__parse(limit, &settings->resync_limit) &&
-	     settings->resync_limit >= MIN_RESYNC_LIMIT))
+	if (!limit || !strcmp(limit, "none"))
+		return true;
+	if (is_number(limit) && !option_bytes(ctx, "resync-limit", true, &settings->resync_limit))
+		return false;
+	if (settings->resync_limit >= MIN_RESYNC_LIMIT)
 		return true;
 	usage_error(ctx, "--resync-limit: '%s' is not 'none', or a size of at least 64k", limit);
 	return false;
@@ -169,9 +197,11 @@ static bool take_dirty_limit(const struct context *ctx, struct dst_volume_settin
 	const char *limit = option(ctx, "dirty-limit");
 
 	settings->has_dirty_limit = limit;
-	if (!limit || !strcmp(limit, "default") ||
-	    (!dst_size__parse(limit, &settings->dirty_limit) &&
-	     settings->dirty_limit >= MIN_DIRTY_LIMIT))
+	if (!limit || !strcmp(limit, "default"))
+		return true;
+	if (is_number(limit) && !option_size(ctx, "dirty-limit", &settings->dirty_limit))
+		return false;
+	if (settings->dirty_limit >= MIN_DIRTY_LIMIT)
 		return true;
 	usage_error(ctx, "--dirty-limit: '%s' is not 'default', or a size such as 32G, from 1G on",
 		    limit);

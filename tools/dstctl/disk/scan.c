@@ -82,7 +82,7 @@ static int check_scan(const char *volume, const struct scan *scan)
 /* Like inventory_pick(), with a new and complete inventory. */
 int scan_all(const char *volume, struct scan *scan)
 {
-	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	json_t *config = load_json(CONFIG_FILE);
 	struct inventory inventory = { .config = config };
 	int status = inventory_update(&inventory), left;
 

@@ -44,6 +44,9 @@ bool resolves_to(const char *name, const char *address);
 bool accepts_connections(const char *uri);
 
 /* cluster_file.c */
+#define CLUSTER_FILE_ADVICE \
+	"Correct the file. If you remove it, work is forgotten of which no other machine has a note"
+json_t *cluster_file_load(struct file_error *error);
 json_t *cluster_file_read(void);
 void cluster_file_merge(json_t *file, json_t *changes);
 const char *cluster_file_update(json_t *changes);

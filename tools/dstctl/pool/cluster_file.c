@@ -31,13 +31,53 @@ void cluster_file_merge(json_t *file, json_t *changes)
 	}
 }
 
-/* A file that is missing or damaged counts as empty. */
+/* Returns NULL, or what is wrong. A later release may add keys to an entry. */
+static const char *check_entries(json_t *entries)
+{
+	static const struct key_type keys[] = {
+		TEXT_KEY("name"), TEXT_KEY("host"), TEXT_KEY("listen"), TEXT_KEY("pool"),
+		TEXT_KEY("id"), TEXT_KEY("kind"), TEXT_KEY("volume"), TEXT_KEY("uuid"),
+		NUMBER_KEY("serial"), ARRAY_KEY("pending", JSON_STRING), { 0 },
+	};
+	const char *id, *why = NULL;
+	json_t *entry;
+
+	json_object_foreach(entries, id, entry)
+		why = why ?: check_known_keys(entry, keys);
+	return why;
+}
+
+static const char *check_file(const json_t *file)
+{
+	static const struct key_type keys[] = {
+		OBJECT_KEY("machines", JSON_OBJECT), OBJECT_KEY("notes", JSON_OBJECT), { 0 },
+	};
+
+	return check_keys(file, keys) ?: check_entries(json_object_get(file, "machines")) ?:
+	       check_entries(json_object_get(file, "notes"));
+}
+
+/* Returns a new object with both parts. They are empty after an error. */
+json_t *cluster_file_load(struct file_error *error)
+{
+	json_t *file = json_pack("{s:{}, s:{}}", "machines", "notes");
+	json_t *stored = read_json(CLUSTER_FILE, error);
+	const char *why = check_file(stored);
+
+	if (why)
+		file_fails(error, FILE_DAMAGED, CLUSTER_FILE ": %s", why);
+	else
+		json_object_update(file, stored);
+	json_decref(stored);
+	return file;
+}
+
+/* A damaged file counts as empty, so that commands go on. cluster_file_update() reports it. */
 json_t *cluster_file_read(void)
 {
-	json_t *file = kept(json_pack("{s:{}, s:{}}", "machines", "notes"));
+	struct file_error error;
 
-	cluster_file_merge(file, kept(json_load_file(CLUSTER_FILE, 0, NULL)));
-	return file;
+	return kept(cluster_file_load(&error));
 }
 
 static bool replace_file(const json_t *file)
@@ -58,11 +98,16 @@ static bool replace_file(const json_t *file)
 const char *cluster_file_update(json_t *changes)
 {
 	int lock = lock_file("cluster", true);
-	json_t *file = cluster_file_read();
+	struct file_error broken;
+	json_t *file = kept(cluster_file_load(&broken));
 	const char *error = NULL;
 
 	cluster_file_merge(file, changes);
-	if (lock < 0 || !replace_file(file))
+	if (must_keep(&broken))
+		error = textf("%s. %s", broken.text, CLUSTER_FILE_ADVICE);
+	else if (check_file(file))
+		error = textf("the change of " CLUSTER_FILE " is not valid: %s", check_file(file));
+	else if (lock < 0 || !replace_file(file))
 		error = textf("can't write " CLUSTER_FILE ": %s", strerror(errno));
 	if (lock >= 0)
 		close(lock);

@@ -90,7 +90,7 @@ static const char *set_secrets(const char *name, const struct dstb_key *old, con
 const char *why_no_pool_key(const char *name)
 {
 	if (!strncmp(name, POOL_KEY_PREFIX, strlen(POOL_KEY_PREFIX)) ||
-	    json_is(kept(json_load_file(POOL_FILE, 0, NULL)), "key", name))
+	    json_is(kept(load_json(POOL_FILE)), "key", name))
 		return NULL;
 	return textf("%s is not a key of this pool. %s 'dstctl pool create' here with --key %s",
 		     name, "Hand it over with 'dstctl key copy', and repeat", name);
@@ -100,7 +100,7 @@ const char *why_no_pool_key(const char *name)
 const char *key_serve(const struct context *ctx, const json_t *request, json_t *output)
 {
 	json_t *checksums = kept(json_array()), *secrets = kept(json_array());
-	const char *name = json_text(request, "key"), *error = NULL;
+	const char *name = json_text(request, "key"), *error;
 	const json_t *words = json_object_get(request, "set");
 	char why[MESSAGE_SIZE];
 	struct dstb_key key;
@@ -110,11 +110,9 @@ const char *key_serve(const struct context *ctx, const json_t *request, json_t *
 		return textf("'%s' is not the name of a key", name);
 	if (json_object_size(request) > 1 && !option(ctx, "all-keys") && why_no_pool_key(name))
 		return why_no_pool_key(name);
-	/* A file that is damaged, or that others could read, counts as lost. */
-	if (read_key(KEY_FOLDER, name, &key, why, sizeof(why)))
-		error = key_activate(ctx, name, &key);
-	else
-		key.nr = 0;
+	/* A file that is empty, or that others could read, counts as lost. */
+	error = read_key(KEY_FOLDER, name, &key, why, sizeof(why)) ? key_activate(ctx, name, &key) :
+								     why_key_stays(name);
 	if (words && !error)
 		error = set_secrets(name, &key, words) ?: key_activate(ctx, name, &key);
 	if (error)

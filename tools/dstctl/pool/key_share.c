@@ -188,7 +188,7 @@ static bool is_known(struct cluster *cluster, const char *name)
 		if (checksum_on(m) || json_array_size(json_object_get(m->result, "copies")) ||
 		    json_array_size(json_object_get(m->result, "peers")))
 			return true;
-	return json_is(kept(json_load_file(POOL_FILE, 0, NULL)), "key", name);
+	return json_is(kept(load_json(POOL_FILE)), "key", name);
 }
 
 /**

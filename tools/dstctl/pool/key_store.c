@@ -43,14 +43,26 @@ struct dstb_secret random_secret(void)
 	return secret;
 }
 
+/* Returns NULL, or why the file of a key must not be replaced: it may have the last good secret. */
+const char *why_key_stays(const char *name)
+{
+	struct file_error error;
+	struct dstb_key key;
+
+	read_secrets(key_path(name), &key, &error);
+	return must_keep(&error) ? textf("%s. %s", error.text, key_advice(&error)) : NULL;
+}
+
 /* Writes the file of a key, as a whole and durably. */
 const char *key_write(const struct dstb_key *key, bool replace)
 {
-	const char *path = key_path(key->name), *error = NULL;
+	const char *path = key_path(key->name), *error = why_key_stays(key->name);
 	char temporary[] = KEY_FOLDER "/.XXXXXX";
 	uint32_t i = 0;
 	int fd;
 
+	if (error)
+		return error;
 	mkdir("/etc/dst", 0755);
 	mkdir(KEY_FOLDER, 0700);
 	fd = mkostemp(temporary, O_CLOEXEC);

@@ -19,6 +19,7 @@ const char *key_path(const char *name);
 const char *secret_text(const struct dstb_secret *secret);
 const char *secret_checksum(const struct dstb_secret *secret);
 struct dstb_secret random_secret(void);
+const char *why_key_stays(const char *name);
 const char *key_write(const struct dstb_key *key, bool replace);
 const char *key_generate(const char *name, bool replace);
 const char *key_activate(const struct context *ctx, const char *name, struct dstb_key *key);

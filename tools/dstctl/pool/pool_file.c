@@ -9,27 +9,38 @@
 /* Returns NULL, or what is wrong with the fields of POOL_FILE. The pool itself may be intact. */
 const char *pool_check_config(const struct pool *pool)
 {
-	json_error_t error;
+	static const struct key_type keys[] = {
+		TEXT_KEY("id"), NEEDED_TEXT_KEY("group"), NEEDED_TEXT_KEY("thin"),
+		ARRAY_KEY("disks", JSON_STRING), NEEDED_TEXT_KEY("listen"),
+		ARRAY_KEY("allow", JSON_STRING), NEEDED_TEXT_KEY("key"), FLAG_KEY("tls"),
+		NUMBER_KEY("overcommit"), { 0 },
+	};
+	uint64_t overcommit = json_number(pool->config, "overcommit");
+	const char *why = pool->config ? check_keys(pool->config, keys) : NULL;
 
-	if (!pool->config || !json_unpack_ex(pool->config, &error, JSON_VALIDATE_ONLY | JSON_STRICT,
-					     "{s?s, s?s, s?o, s?s, s?o, s?s, s?b, s?o, s?s}",
-					     "group", "thin", "disks", "listen", "allow", "key",
-					     "tls", "overcommit", "id"))
-		return NULL;
-	return textf("%s has an unknown key, or a wrong type (%s). Correct it, or upgrade DST",
-		     POOL_FILE, error.text);
+	if (why)
+		return textf("correct the file %s: %s", POOL_FILE, why);
+	if (json_object_get(pool->config, "overcommit") && (!overcommit || overcommit > 1000))
+		return "correct the file " POOL_FILE ": \"overcommit\" is not from 1 to 1000";
+	return NULL;
 }
 
 /* Reads POOL_FILE, and the pool. Its disks may have other names now. Returns as pool_read(). */
 bool pool_load(struct pool *pool)
 {
-	json_error_t error;
+	struct file_error error;
 
-	*pool = (struct pool){ .config = kept(json_load_file(POOL_FILE, 0, &error)) };
-	if (!path_exists(POOL_FILE))
+	*pool = (struct pool){ .config = kept(read_json(POOL_FILE, &error)) };
+	if (error.fault == FILE_MISSING)
 		pool->error = "there is no pool. 'dstctl pool create' makes one";
-	else if (!pool->config)
-		pool->error = textf("can't read %s: %s", POOL_FILE, error.text);
+	else if (error.fault == FILE_EMPTY)
+		pool->error = textf("%s. Repeat 'dstctl pool create' with all disks and options of the pool. That keeps its data",
+				    error.text);
+	else if (error.fault == FILE_DAMAGED)
+		pool->error = textf("%s. Correct the file. Or move it away, and repeat 'dstctl pool create' with all disks and options of the pool. That keeps its data",
+				    error.text);
+	else if (error.fault)
+		pool->error = textf("%s", error.text);
 	else if (pool_check_config(pool))
 		pool->error = pool_check_config(pool);
 	else if (geteuid())
