@@ -83,6 +83,8 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_SLOW_SECTORS, "slow-sectors", NULL },
 	{ DST_A_NODE_ADVICE, "advice", NULL },
 	{ DST_A_NODE_PROVISIONING, "provisioning", NULL },
+	{ DST_A_NODE_OVERWRITTEN, "overwritten", NULL },
+	{ DST_A_NODE_TROUBLED, "troubled", NULL },
 	{ 0 },
 };
 
@@ -706,6 +708,8 @@ const char *dst_advice__name(uint32_t value)
 		return "why-rejected";
 	case DST_ADVICE_UNNAMED_KEY:
 		return "unnamed-key";
+	case DST_ADVICE_FIREWALL:
+		return "firewall";
 	}
 	return "unknown";
 }
@@ -1294,6 +1298,12 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_PROVISIONING:
 			info->provisioning = dsti_u32(attr);
+			break;
+		case DST_A_NODE_OVERWRITTEN:
+			info->overwritten = true;
+			break;
+		case DST_A_NODE_TROUBLED:
+			info->troubled = true;
 			break;
 		}
 	}

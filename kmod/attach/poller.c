@@ -9,6 +9,7 @@
 #include "attach/poller.h"
 
 #define POLL		HZ
+#define PROBE_AGAIN	(25 * HZ) /* so with each third read of a superblock */
 #define FRESH		(3 * HZ) /* an older report says nothing */
 
 static struct dstb_poller *poller_of(const struct dstb_endpoint *ep)
@@ -46,18 +47,23 @@ s64 dstb_poller_silence(struct dstb_poller *poller, u32 i)
 	return min_t(s64, (s64)report.silence_ms + jiffies_to_msecs(age), DST_WIRE_RELEASED);
 }
 
+/* Returns the DST_WIRE_NOTE_* that node @i has reported lately. Any context. */
+u16 dstb_poller_node_notes(struct dstb_poller *poller, u32 i)
+{
+	struct dstb_report report;
+
+	get_report(poller->nodes[i].ep, false, &report);
+	return time_before_eq(jiffies, report.time + FRESH) ? report.notes : 0;
+}
+
 /* Returns the DST_WIRE_NOTE_* that any node has reported lately. Any context. */
 u16 dstb_poller_notes(struct dstb_poller *poller)
 {
-	struct dstb_report report;
 	u16 notes = 0;
 	u32 i;
 
-	for (i = 0; i < poller->nr; i++) {
-		get_report(poller->nodes[i].ep, false, &report);
-		if (time_before_eq(jiffies, report.time + FRESH))
-			notes |= report.notes;
-	}
+	for (i = 0; i < poller->nr; i++)
+		notes |= dstb_poller_node_notes(poller, i);
 	return notes;
 }
 
@@ -113,6 +119,7 @@ static void read_super(struct dstb_watched *w)
 {
 	struct dstb_super *super = kvmalloc(sizeof(*super), GFP_KERNEL);
 	char text[sizeof(struct dstb_newer_text) + 4] = "it has no valid superblock";
+	struct dstb_errmsg network = {};
 	struct dstb_newer_text newer;
 	enum dstb_disk_state state;
 	const char *why;
@@ -128,7 +135,8 @@ static void read_super(struct dstb_watched *w)
 	if (w->newer)
 		scnprintf(text, sizeof(text), "it %s", dstb_disk_newer_text(super, &newer));
 	kvfree(super);
-	publish(w, NULL, err ? "its disk can't be read" : text);
+	dstb_endpoint_blame_network(w->ep, &network);
+	publish(w, NULL, err ? dstb_errmsg_or(&network, "its disk can't be read") : text);
 }
 
 /*
@@ -155,6 +163,31 @@ static void store_fork(struct dstb_watched *w, s64 silence)
 		read_super(w);
 }
 
+/*
+ * A claim makes new connections. A firewall may drop those, and let the open ones go on. One
+ * failure says little: the node may just have died, or be short of room for handshakes.
+ */
+static void probe(struct dstb_watched *w)
+{
+	struct dstb_poller *poller = poller_of(w->ep);
+	struct dst_wire_welcome welcome;
+	struct dstb_errmsg errmsg = {};
+
+	if (!dstb_endpoint_is_remote(w->ep) ||
+	    (!w->failed_probes && jiffies - w->probe_time < PROBE_AGAIN))
+		return;
+	w->probe_time = jiffies;
+	w->failed_probes = dstb_endpoints_probe(&poller->endpoints, &w->ep->at, &welcome, &errmsg) ?
+			   w->failed_probes + 1 : 0;
+	if (w->failed_probes < 2 && !w->barred)
+		return;
+	guard(mutex)(&poller->lock);
+	WRITE_ONCE(w->barred, w->failed_probes);
+	WRITE_ONCE(w->advice, w->barred ? errmsg.advice ?: DST_ADVICE_FIREWALL : DST_ADVICE_NONE);
+	scnprintf(w->barred_why, sizeof(w->barred_why), "new connections fail: %s",
+		  dstb_errmsg_or(&errmsg, "can't connect"));
+}
+
 /* Returns true if the node has a session. */
 static bool stay_connected(struct dstb_watched *w)
 {
@@ -170,6 +203,9 @@ static bool stay_connected(struct dstb_watched *w)
 		return false;
 	}
 	w->read_time = jiffies - DSTB_READ_AGAIN;
+	w->probe_time = jiffies;
+	w->failed_probes = 0;
+	WRITE_ONCE(w->barred, false);
 	return true;
 }
 
@@ -182,12 +218,16 @@ static void watch_fn(struct work_struct *work)
 	if (stay_connected(w)) {
 		s64 silence = dstb_poller_silence(poller, w - poller->nodes);
 		bool silent = silence >= DSTB_QUIET_MS;
-
 		/* A writer that has gone has left its last record. A new one has made its first. */
-		if (silent != w->was_silent || jiffies - w->read_time >= DSTB_READ_AGAIN)
+		bool read = silent != w->was_silent || jiffies - w->read_time >= DSTB_READ_AGAIN;
+
+		if (read)
 			read_super(w);
 		WRITE_ONCE(w->was_silent, silent);
 		store_fork(w, silence);
+		/* Right after a read, which it must not delay. No claim may wait for it either. */
+		if (read && (!silent || w->failed_probes))
+			probe(w);
 	}
 	memalloc_noio_restore(noio);
 	queue_delayed_work(poller->endpoints.workers->connect, &w->work, POLL);

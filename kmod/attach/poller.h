@@ -17,6 +17,10 @@
  * @was_silent:	its writers were silent then
  * @newer:	only a later release can read its superblock
  * @store_time:	jiffies of the last attempt to store a fork on it, or 0
+ * @probe_time:	jiffies of the last attempt to make a new connection
+ * @failed_probes: how many of these have failed in a row
+ * @barred:	its session works, but new connections fail
+ * @barred_why:	how they fail
  * @super:	its superblock; NULL if it has no valid one, or is not connected
  * @why:	why @super is NULL; empty before the first attempt has ended
  * @advice:	enum dst_advice, from its last attempt to connect
@@ -30,6 +34,10 @@ struct dstb_watched {
 	bool was_silent;
 	bool newer;
 	unsigned long store_time;
+	unsigned long probe_time;
+	u32 failed_probes;
+	bool barred;
+	char barred_why[DSTB_MSG_LEN];
 	struct dstb_super *super;
 	char why[DSTB_MSG_LEN];
 	u8 advice;
@@ -41,7 +49,7 @@ struct dstb_watched {
  * @endpoints:	of @nodes
  * @device:	for @endpoints; never added
  * @news:	completed after each change
- * @lock:	protects @fork, and @super and @why of the nodes
+ * @lock:	protects @fork, and @super, @why and @barred_why of the nodes
  * @fork:	the latest one that the standby has read. Nodes of earlier timelines store it
  * @nr:		length of @nodes
  * @nodes:	in the order of the configuration
@@ -68,6 +76,7 @@ struct dstb_poller *dstb_poller_start(const struct dstb_client *like,
 				      struct completion *news);
 void dstb_poller_stop(struct dstb_poller *poller);
 s64 dstb_poller_silence(struct dstb_poller *poller, u32 i);
+u16 dstb_poller_node_notes(struct dstb_poller *poller, u32 i);
 u16 dstb_poller_notes(struct dstb_poller *poller);
 void dstb_poller_ask(struct dstb_poller *poller, unsigned long age);
 

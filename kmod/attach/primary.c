@@ -12,6 +12,39 @@
 #define HEAD_START_MS	5000	/* it steps down so long before the failover time */
 #define YIELD		(2 * HZ) /* for the standby that has asked for the volume */
 
+/* Returns true if the status has a problem with a node that its state does not show. */
+static bool has_trouble(const struct dstb_node *node)
+{
+	return READ_ONCE(node->sync.wrong) || READ_ONCE(node->disk.one_super) ||
+	       READ_ONCE(node->health.assessment.slows_writes) ||
+	       dstb_node_wants_replacement(node) || dstb_node_is_full(node);
+}
+
+/* Returns true if the volume is not healthy, for a reason that no state of a node shows. */
+static bool has_data_trouble(struct dstb_volume *vol)
+{
+	return READ_ONCE(vol->wi.failures[READ].nr) || READ_ONCE(vol->wi.failures[WRITE].nr) ||
+	       READ_ONCE(vol->wi.lost.nr) || READ_ONCE(vol->set.map.nr_lost) ||
+	       dstb_nodes_lost_writes(&vol->set) || dstb_journal_trouble(vol->path.parity);
+}
+
+/* Returns DST_WIRE_NOTE_TROUBLE if it goes to all nodes. Otherwise only the troubled get it. */
+static u16 note_trouble(struct dstb_volume *vol)
+{
+	bool all = has_data_trouble(vol);
+	struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
+		WRITE_ONCE(node->ep->notes, has_trouble(node) ? DST_WIRE_NOTE_TROUBLE : 0);
+		all |= dstb_node_serves_all(node) &&
+		       (dstb_node_is_full(node) ||
+			(dstb_node_is_needed(node) && READ_ONCE(node->disk.failing) & BIT(WRITE)));
+	}
+	return all ? DST_WIRE_NOTE_TROUBLE : 0;
+}
+
 /* Tells the standbys what they can't see. The map is searched only after a commit. */
 static void tell_standbys(struct dstb_volume *vol, bool committed)
 {
@@ -21,7 +54,7 @@ static void tell_standbys(struct dstb_volume *vol, bool committed)
 		notes = dstb_primary_notes(&vol->set, DSTB_OTHERS_ANY);
 	if (READ_ONCE(vol->members.request.successor))
 		notes |= DST_WIRE_NOTE_CHOOSES;
-	WRITE_ONCE(vol->set.client.notes, notes);
+	WRITE_ONCE(vol->set.client.notes, notes | note_trouble(vol));
 }
 
 /* Copies what a standby needs to know. The volume is held. */
@@ -281,6 +314,19 @@ static bool has_enough_data(struct dstb_attachment *att)
 	return jiffies - att->primary.last_complete_at < 2 * DSTB_READ_AGAIN;
 }
 
+/* If the volume stopped, nothing would say where the data of an overwritten last copy is. */
+static bool awaits_acceptance(const struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		if (dstb_node_awaits_acceptance(node))
+			return true;
+	return false;
+}
+
 /* Returns why the primary must step down, or NULL. The volume is held. */
 static const char *check(struct dstb_attachment *att)
 {
@@ -291,7 +337,7 @@ static const char *check(struct dstb_attachment *att)
 
 	if (READ_ONCE(vol->state) == DST_VOLUME_STATE_FENCED)
 		return "another machine has taken the volume over";
-	if (!ms)
+	if (!ms || awaits_acceptance(&vol->set))
 		att->primary.contact = jiffies;
 	else if (has_data && dstb_watch_last_contact(&vol->members, &contact) &&
 		 time_after(contact, att->primary.contact))

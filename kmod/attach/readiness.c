@@ -41,10 +41,13 @@ static bool is_silent(struct dstb_poller *poller, u32 i, s64 ms)
 	       (!ms || READ_ONCE(poller->nodes[i].was_silent));
 }
 
-/* Returns true if a claim could use node @i, which must be silent for @ms. */
+/*
+ * Returns true if a claim could use node @i, which must be silent for @ms. A real claim tries even
+ * a barred node, because the last attempt to connect is some seconds old.
+ */
 static bool is_usable(struct dstb_poller *poller, u32 i, s64 ms)
 {
-	return is_silent(poller, i, ms) &&
+	return is_silent(poller, i, ms) && (ms || !READ_ONCE(poller->nodes[i].barred)) &&
 	       jiffies - READ_ONCE(poller->nodes[i].answered) < DSTB_OVERDUE;
 }
 

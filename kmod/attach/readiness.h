@@ -8,7 +8,7 @@
 #include "attach/attach.h"
 
 #define DSTB_COPY_NOTES		(DST_WIRE_NOTE_NEEDED | DST_WIRE_NOTE_FEW_COPIES)
-#define DSTB_PRIMARY_NOTES	(DSTB_COPY_NOTES | DST_WIRE_NOTE_CHOOSES)
+#define DSTB_PRIMARY_NOTES	(DSTB_COPY_NOTES | DST_WIRE_NOTE_CHOOSES | DST_WIRE_NOTE_TROUBLE)
 
 /**
  * struct dstb_poll - what the poller has found

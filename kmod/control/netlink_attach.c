@@ -209,6 +209,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, super->label.record.nr) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, super->label.record.gen.index, 0) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MISMATCHED, super->scrub.mismatched) ?:
 	       nla_put_flag(skb, DST_A_VOLUME_METADATA) ?: put_format(skb, super->format) ?:
 	       dstb_netlink_put_release(skb, DST_A_VOLUME_PRIMARY_RELEASE, super->writer) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, super->failover_ms) ?:
@@ -217,12 +218,17 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, primary);
 }
 
-static int put_failures(struct sk_buff *skb, struct dstb_proxy *proxy)
+static int put_failures(struct sk_buff *skb, const struct dstb_attachment *att)
 {
-	struct dstb_proxy_failure read = dstb_proxy_last_failure(proxy, READ);
-	struct dstb_proxy_failure write = dstb_proxy_last_failure(proxy, WRITE);
+	u64 unreadable = att->super ? att->super->scrub.unreadable : 0;
+	struct dstb_proxy_failure read = {}, write = {};
 
-	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE, read.nr_sectors) ?:
+	if (att->proxy) {
+		read = dstb_proxy_last_failure(att->proxy, READ);
+		write = dstb_proxy_last_failure(att->proxy, WRITE);
+	}
+	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE,
+				      max_t(u64, unreadable, read.nr_sectors)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_READS, read.nr_sectors) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_READ_OFFSET, read.sector) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_WRITES, write.nr_sectors) ?:
@@ -240,7 +246,7 @@ static int put_attachment(struct sk_buff *skb, struct dstb_attachment *att)
 			   att->proxy ? READ_ONCE(att->proxy->nr_held) : 0) ?:
 	       dstb_netlink_put_release(skb, DST_A_VOLUME_RELEASE, dstb_release()) ?:
 	       dstb_netlink_put_options(skb, &att->cfg->opts) ?: put_attached(skb, att) ?:
-	       (att->proxy ? put_failures(skb, att->proxy) : 0) ?:
+	       put_failures(skb, att) ?:
 	       (att->super ? put_standby : put_raw)(skb, att);
 }
 
@@ -371,6 +377,18 @@ static u32 latest_state(const struct dstb_attachment *att, u64 id)
 	return recorded_state(latest, dstb_record_find(&latest->label.record, id));
 }
 
+/* Returns why a claim could not use known node @k, or NULL. Needs the lock of the poller. */
+static const char *why_unusable(const struct dstb_attachment *att, u32 k)
+{
+	const struct dstb_watched *w = &att->poller->nodes[k];
+
+	if (!dstb_view_super(att, k))
+		return w->why;
+	if (dstb_poller_silence(att->poller, k) == DSTB_NO_ANSWER)
+		return "no answer";
+	return READ_ONCE(w->barred) ? w->barred_why : NULL;
+}
+
 /* Puts where member @i is, and its state. One that this machine can't reach is reconnecting. */
 static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
 {
@@ -378,6 +396,7 @@ static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 	const struct dstb_volume_config *cfg = att->cfg;
 	u32 found = cfg->nr_nodes, release = 0, advice = DST_ADVICE_NONE, state, k;
 	const char *why = "its address is not known";
+	u16 notes = 0;
 
 	for (k = 0; k < cfg->nr_nodes && why; k++) {
 		if (cfg->nodes[k].id != record->entries[i].id)
@@ -385,10 +404,8 @@ static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 		found = k;
 		release = att->poller ? dstb_endpoint_release(att->poller->nodes[k].ep) : 0;
 		advice = att->poller ? READ_ONCE(att->poller->nodes[k].advice) : advice;
-		why = att->poller ? att->poller->nodes[k].why : "";
-		if (att->poller && dstb_view_super(att, k))
-			why = dstb_poller_silence(att->poller, k) == DSTB_NO_ANSWER ?
-			      "no answer" : NULL;
+		why = att->poller ? why_unusable(att, k) : "";
+		notes = att->poller ? dstb_poller_node_notes(att->poller, k) : 0;
 	}
 	state = why ? DST_NODE_STATE_RECONNECTING : latest_state(att, record->entries[i].id);
 	if (!why && dstb_record_relate(&dstb_view_super(att, found)->label.record, record) ==
@@ -401,6 +418,7 @@ static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, release) ?:
 	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_WRITE_BEHIND) ?:
 	       nla_put_u32(skb, DST_A_NODE_ADVICE, advice) ?:
+	       put_flag(skb, DST_A_NODE_TROUBLED, notes & DST_WIRE_NOTE_TROUBLE) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
 }
 

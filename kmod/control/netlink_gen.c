@@ -51,7 +51,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_TROUBLED + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -115,8 +115,10 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1] = {
 	[DST_A_NODE_NEEDS_RESUME] = { .type = NLA_FLAG, },
 	[DST_A_NODE_PACKET_LOSS] = { .type = NLA_U32, },
 	[DST_A_NODE_SLOW_SECTORS] = { .type = NLA_FLAG, },
-	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 55),
+	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 56),
 	[DST_A_NODE_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
+	[DST_A_NODE_OVERWRITTEN] = { .type = NLA_FLAG, },
+	[DST_A_NODE_TROUBLED] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {

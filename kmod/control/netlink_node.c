@@ -425,6 +425,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_ADVICE, READ_ONCE(node->life->advice)) ?:
 	       put_flag(skb, DST_A_NODE_SLOW, seems_slow(node)) ?:
+	       put_flag(skb, DST_A_NODE_OVERWRITTEN, READ_ONCE(node->disk.overwritten)) ?:
 	       put_flag(skb, DST_A_NODE_SLOW_SECTORS, READ_ONCE(node->ep->patient)) ?:
 	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_watch_packet_loss(node)) ?:
 	       put_flag(skb, DST_A_NODE_WANTS_REPLACEMENT, dstb_node_wants_replacement(node)) ?:

@@ -346,6 +346,7 @@ struct dstb_endpoint_timing {
  * @recalled:	its target has asked for the end of this session. The owner notes that
  * @hurry:	see struct dstb_session_config
  * @patient:	see struct dstb_session_config. The watch sets it
+ * @notes:	see struct dstb_session_config
  * @number:	messages call it the node with this number
  * @mode:	how it was last opened
  * @lock:	protects @parked and local.unzeroed; irq-safe, nests inside the locks of the owner
@@ -368,6 +369,7 @@ struct dstb_endpoint {
 	bool recalled;
 	bool hurry;
 	bool patient;
+	u16 notes;
 	u32 number;
 	enum dstb_open_mode mode;
 	spinlock_t lock; /* protects parked, local.unzeroed */

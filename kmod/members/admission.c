@@ -17,6 +17,7 @@ struct admission {
 	struct dstb_node *node;
 	const struct dstb_label *label; /* from its superblock; NULL if its data does not count */
 	const struct dstb_super *super; /* NULL if it has none */
+	struct dstb_super *made; /* gets the result of describe_own() */
 	bool discard; /* result of arbitrate() */
 	enum dstb_open_mode next; /* how to open it for a second inspection, if that must follow */
 };
@@ -62,6 +63,8 @@ static void link_up(void *arg)
 	/* Nothing of the old backlog may follow the new link, and no old record. */
 	dstb_backlog_exit(node);
 	dstb_store_drain(node);
+	WRITE_ONCE(node->check.has_canary, false);
+	WRITE_ONCE(node->check.due, jiffies);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&
 	     dstb_core_link_up(set->core, node->index, a->label, data_risk);
@@ -70,6 +73,10 @@ static void link_up(void *arg)
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {
+		if (READ_ONCE(node->disk.accepted))
+			dstb_description_renew(dstb_members_of(set));
+		WRITE_ONCE(node->disk.accepted, false);
+		WRITE_ONCE(node->disk.overwritten, false);
 		if (!a->label)
 			WRITE_ONCE(node->sync.blank, true);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
@@ -364,6 +371,61 @@ static void admit_valid(struct admission *a, struct dstb_super *theirs)
 		admit_member(a, theirs);
 }
 
+/* ---- a disk that was overwritten while it was in use ---- */
+
+static void describe_own(void *arg)
+{
+	struct admission *a = arg;
+	struct dstb_node *node = a->node;
+	struct dstb_super *super = a->made;
+
+	*super = *dstb_members_of(node->set)->super;
+	super->index = node->index;
+	export_uuid(super->node, &node->disk.uuid);
+	super->sequence = node->disk.super_seq;
+	super->map_side = node->disk.map.side;
+	super->label.id = dstb_disk_id(super->node);
+	super->label.bitmap_seq = DSTB_NO_BITMAP_SEQ;
+	guard(spinlock_irq)(&node->set->lock);
+	super->label.promised = node->set->core->term;
+	super->label.record = node->set->core->record;
+}
+
+/* @head is that of its superblock, or NULL. A new disk in its place takes the usual way. */
+static bool is_overwritten(struct dstb_node *node, const struct dstb_super *head)
+{
+	if (!READ_ONCE(node->disk.overwritten) ||
+	    (head && memcmp(head->node, &node->disk.uuid, sizeof(head->node))))
+		return false;
+	if (!is_given_up(node))
+		return true;
+	/* A record may have hidden the damage. So each later primary must know it. */
+	scoped_guard(spinlock_irq, &node->set->lock)
+		dstb_core_note_data_risk(node->set->core, node->index, DSTB_DATA_RISK_INVALID);
+	dstb_nodes_kick_commit(node->set);
+	if (node->ep->disk.instance != node->ep->ops->instance(node->ep))
+		WRITE_ONCE(node->disk.overwritten, false);
+	return READ_ONCE(node->disk.overwritten);
+}
+
+/*
+ * No resync begins by itself, even if the disk looks blank: the other program may still be writing.
+ *
+ * For a last copy, only the memory of this machine may still say where its data is. If the operator
+ * accepts that data, the disk gets a new superblock. Its map and bitmap are then mended as usual.
+ */
+static void admit_overwritten(struct admission *a, struct dstb_super *theirs, bool valid)
+{
+	if (!READ_ONCE(a->node->disk.accepted)) {
+		reject(a->node, DST_REJECTION_NOT_BLANK, DSTB_OVERWRITTEN);
+		return;
+	}
+	a->made = theirs;
+	if (!valid)
+		dstb_meta_call(a->node->set->meta_wq, describe_own, a);
+	admit_member(a, theirs);
+}
+
 /* Returns how to open the node for a second inspection, or DSTB_OPEN_INSPECT if none follows. */
 static enum dstb_open_mode inspect(struct dstb_node *node)
 {
@@ -377,6 +439,8 @@ static enum dstb_open_mode inspect(struct dstb_node *node)
 	err = theirs ? dstb_super_read(node->ep, theirs, &state, &why) : -ENOMEM;
 	if (err)
 		dstb_join_failed(node, err);
+	else if (is_overwritten(node, dstb_disk_has_head(state) ? theirs : NULL))
+		admit_overwritten(&a, theirs, state == DSTB_DISK_VALID);
 	else if (state == DSTB_DISK_VALID)
 		admit_valid(&a, theirs);
 	else if (state == DSTB_DISK_NEWER)

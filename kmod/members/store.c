@@ -26,8 +26,12 @@ static bool lacks_record(const struct dstb_node *node)
 static blk_status_t write_record(struct dstb_node *node)
 {
 	struct dstb_meta_io *super = &node->life->store.super;
-	blk_status_t status = dstb_map_io_write(node);
+	blk_status_t status;
 
+	/* Beside the map, so that a first write waits no longer. */
+	dstb_super_check_begin(node);
+	status = dstb_map_io_write(node);
+	dstb_super_check_wait(node);
 	if (!status) {
 		dstb_super_write(super);
 		dstb_map_io_stored(node, !super->status);

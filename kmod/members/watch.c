@@ -361,6 +361,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	measure_link(node);
 	update_patience(node, disk_ms);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
+	if (dstb_super_check_is_due(node))
+		queue_work(node->set->workers->io, &node->check.work);
 	retry_if_missed(node);
 	/* The policy may have changed its mind, and a last holder may be ready for its resync. */
 	if (READ_ONCE(node->sync.postponed) == DSTB_POSTPONED_POLICY ||

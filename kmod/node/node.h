@@ -19,6 +19,7 @@
 #include "node/life.h"
 #include "node/set.h"
 #include "node/space.h"
+#include "node/super_check.h"
 #include "node/write_behind.h"
 #include "node/unanswered.h"
 #include "policy/assess.h"
@@ -93,6 +94,8 @@ struct dstb_node_map {
  * @regions:	of its own superblock, until it has got the bitmap; or 0
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
+ * @overwritten: another program has written to it while it was in use. Until it is admitted
+ * @accepted:	the operator accepts the data that it has all the same
  * @map:	its extent map
  */
 struct dstb_node_disk {
@@ -110,6 +113,8 @@ struct dstb_node_disk {
 	u32 regions;
 	u64 super_seq;
 	bool one_super;
+	bool overwritten;
+	bool accepted;
 	struct dstb_node_map map;
 };
 
@@ -251,6 +256,7 @@ struct dstb_pending {
  * @write_behind: whether it is to be in write-behind mode
  * @backlog:	its queued writes in write-behind mode
  * @heartbeat:	tests its disk
+ * @check:	watches its superblocks
  * @events:	what has happened to it
  * @life_state:	enum dstb_life_state. Its worker changes it; read anywhere
  * @life:	its timers and works, for members/life.c; freed with the node
@@ -274,6 +280,7 @@ struct dstb_node {
 	struct dstb_node_write_behind write_behind;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
+	struct dstb_super_check check;
 	struct dstb_events events;
 	u8 life_state;
 	struct dstb_life *life;
@@ -482,6 +489,19 @@ static inline bool dstb_room_is_due(const struct dstb_node *node)
 {
 	return dstb_node_is_full(node) && dstb_node_is_up(node) &&
 	       time_after_eq(jiffies, READ_ONCE(node->disk.room.due));
+}
+
+/* Returns true if the superblocks of the node are to be checked now. Any context. */
+static inline bool dstb_super_check_is_due(const struct dstb_node *node)
+{
+	return dstb_node_is_ready(node) && time_after_eq(jiffies, READ_ONCE(node->check.due));
+}
+
+/* Returns true if the volume needs the data of an overwritten disk. Any context. */
+static inline bool dstb_node_awaits_acceptance(const struct dstb_node *node)
+{
+	return READ_ONCE(node->disk.overwritten) &&
+	       (dstb_node_is_needed(node) || dstb_node_is_last_holder(node));
 }
 
 /* Returns true if the node is given up, or is about to be, because it is slow. Any context. */

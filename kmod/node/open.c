@@ -58,8 +58,9 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct d
 	spin_lock_init(&node->disk.unanswered.lock);
 	INIT_LIST_HEAD(&node->pending.legs);
 	INIT_WORK(&node->pending.work, dstb_node_pend_work);
-	if (!set->ops->init_node(node))
+	if (dstb_super_check_init(node) && !set->ops->init_node(node))
 		return node;
+	kfree(node->check.buffers);
 	kfree(node);
 	return NULL;
 }
@@ -112,7 +113,7 @@ int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 }
 
 /**
- * dstb_node_close_for_good() - close a node, and end its backlog and its heartbeats
+ * dstb_node_close_for_good() - close a node, and end its backlog, heartbeats and checks
  * @node:	the node; its worker is stopped
  *
  * Context: process, may sleep.
@@ -122,6 +123,7 @@ void dstb_node_close_for_good(struct dstb_node *node)
 	dstb_backlog_exit(node);
 	dstb_endpoint_close(node->ep);
 	disable_work_sync(&node->heartbeat.work);
+	disable_work_sync(&node->check.work);
 	/* The last entry may still be ending. */
 	dstb_backlog_exit(node);
 }
@@ -136,6 +138,7 @@ void dstb_node_destroy(struct dstb_node *node)
 {
 	dstb_node_close_for_good(node);
 	kfree(node->life);
+	kfree(node->check.buffers);
 	kvfree(node->disk.rounds);
 	kfree(node->disk.map.differs[0]);
 	kfree(node->disk.map.differs[1]);

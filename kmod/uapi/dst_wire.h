@@ -104,6 +104,8 @@ enum dst_wire_tls {
 #define DST_WIRE_NOTE_NEEDED	(1U << 12)	/* some data has no copy on other machines */
 #define DST_WIRE_NOTE_FEW_COPIES (1U << 13)	/* some data has fewer than min_copies there */
 #define DST_WIRE_NOTE_CHOOSES	(1U << 14)	/* the record names a successor */
+/* Its status has a problem with this node. Sent to all targets, it concerns the volume. */
+#define DST_WIRE_NOTE_TROUBLE	(1U << 15)
 
 /* The status of a reply is below this. An initiator treats an unknown one as DST_WIRE_EIO. */
 #define DST_WIRE_REPLY_STATUSES	32

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Confirms a loss: lost data reads as zeroes, and flushes succeed again.
+ * Confirms a loss: lost data reads as zeroes, flushes succeed again, or an overwritten disk serves.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -92,6 +92,26 @@ static int clear_lost(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	return err ?: job.err;
 }
 
+/* Returns true if an overwritten disk has a last copy. It joins again soon. */
+static bool accept_overwritten(struct dstb_node_set *set)
+{
+	struct dstb_node *node;
+	bool any = false;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
+		if (!dstb_node_awaits_acceptance(node))
+			continue;
+		pr_info("volume %s: the data of the overwritten node %u was accepted\n",
+			set->client.name, node->number);
+		WRITE_ONCE(node->disk.accepted, true);
+		dstb_events_post(&node->events, DSTB_ON_RETRY, "");
+		any = true;
+	}
+	return any;
+}
+
 /**
  * dstb_volume_clear() - confirm a loss: flushes succeed again, and so do requests for lost extents
  * @vol:	the volume
@@ -104,8 +124,11 @@ int dstb_volume_clear(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	bool extents = READ_ONCE(vol->set.map.nr_lost);
 	u32 losses = atomic_read(&vol->set.losses);
-	int err = extents ? clear_lost(vol, errmsg) : 0;
+	int err;
 
+	if (accept_overwritten(&vol->set))
+		return 0;
+	err = extents ? clear_lost(vol, errmsg) : 0;
 	if (err)
 		return err;
 	if ((vol->set.write_through || xchg(&vol->set.losses_seen, losses) == losses) && !extents)

@@ -21,6 +21,8 @@ static const char *const texts[] = {
 	[DST_ADVICE_EXPORT_NODE] = ". 'dstctl export add' exports it while the volume runs",
 	[DST_ADVICE_FEW_VOTES] = ". Add a node first, or use 'dstctl node replace'",
 	[DST_ADVICE_FEWER_COPIES] = ". --accept-data-loss erases the others",
+	[DST_ADVICE_FIREWALL] =
+		". Check the firewalls of both machines: each must let new connections to that port pass",
 	[DST_ADVICE_FORCE_DEMOTE] = ". See 'dstctl status @' on each machine, or use --force",
 	[DST_ADVICE_FORCED_NODE] =
 		". Give the nodes of the side that counts to 'dstctl volume recover'. The volume then lacks all writes of the other side",

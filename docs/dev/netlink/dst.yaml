@@ -122,7 +122,7 @@ definitions:
               no-policy, no-quorum, no-successor, no-such-standby, not-blank, not-given, not-running, old-copy,
               old-shards, only-copy, only-version, open-to-all, other-key, other-namespace, other-volume,
               primary-forward-export, raw-read-only, salvage, shrink, slow-connect, slow-copy, small-disk, split-brain,
-              split-node, standby-forward-export, status, still-leaving, why-rejected, unnamed-key]
+              split-node, standby-forward-export, status, still-leaving, why-rejected, unnamed-key, firewall]
 
 attribute-sets:
   -
@@ -218,6 +218,8 @@ attribute-sets:
       - { name: slow-sectors, type: flag, doc: "its disk has lately needed very long for a read that no other copy can serve. DST waits for it" }
       - { name: advice, type: u32, enum: advice, doc: "the next step, if it can't be opened" }
       - { name: provisioning, type: u32, enum: provisioning, doc: "of its disk. A request may give it with the path of a block device" }
+      - { name: overwritten, type: flag, doc: "another program has overwritten its superblock while it was in use" }
+      - { name: troubled, type: flag, doc: "on a standby: the primary has a problem with this node. If it says so of all nodes on other machines, the problem is the volume's" }
   -
     name: volume
     doc: A volume.

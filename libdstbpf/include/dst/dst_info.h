@@ -402,6 +402,12 @@ struct dst_node_info {
 	 * device
 	 */
 	uint32_t provisioning;
+	bool overwritten; /* another program has overwritten its superblock while it was in use */
+	/*
+	 * on a standby: the primary has a problem with this node. If it says so of all nodes on
+	 * other machines, the problem is the volume's
+	 */
+	bool troubled;
 };
 
 /* One copy of some sectors, or one shard of their stripes. */

@@ -150,14 +150,27 @@ static uint64_t room_of(struct evacuation *e, const struct machine *machine)
 		       target_of(e, machine)->planned);
 }
 
-/* Returns the machine with the most room that may take the node, and was not tried; or NULL. */
+static bool is_client(struct evacuation *e, const struct machine *machine)
+{
+	return json_flag(running_on(&e->vol, machine), "client");
+}
+
+/* A client never takes over, so it gets a copy only if no other machine can. */
+static bool is_better(struct evacuation *e, const struct machine *a, const struct machine *b)
+{
+	if (is_client(e, a) != is_client(e, b) && !json_flag(node_on(&e->vol, e->from), "witness"))
+		return is_client(e, b);
+	return room_of(e, a) > room_of(e, b);
+}
+
+/* Returns the best machine that may take the node, and was not tried; or NULL. */
 static struct machine *best_target(struct evacuation *e)
 {
 	struct machine *m, *best = NULL;
 
 	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++)
 		if (target_of(e, m)->allowed && !target_of(e, m)->tried && !node_on(&e->vol, m) &&
-		    (!best || room_of(e, m) > room_of(e, best)))
+		    (!best || is_better(e, m, best)))
 			best = m;
 	return best;
 }

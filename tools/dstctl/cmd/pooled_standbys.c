@@ -10,8 +10,13 @@ int stand_by(struct pooled *vol, struct machine *machine)
 	const json_t *services = json_object_get(vol->volume, "services");
 
 	if (!json_number(vol->volume, "failover_ms") || !node_on(vol, machine) ||
-	    !json_is(copy_on(vol, machine), "role", "data") || running_on(vol, machine) ||
-	    is_async_on(vol, machine))
+	    !json_is(copy_on(vol, machine), "role", "data") || is_async_on(vol, machine))
+		return 0;
+	if (json_flag(running_on(vol, machine), "client"))
+		warn("warning: %s has a copy, but is a client, which never takes over. %s %s",
+		     machine->name, "To make it a standby, run there: dstctl volume attach",
+		     vol->name);
+	if (running_on(vol, machine))
 		return 0;
 	if (json_array_size(services))
 		warn("warning: %s can take over now. Prepare the services there: %s %s %s",

@@ -26,11 +26,20 @@ static int check_node(const struct dst_node_info *info, void *arg)
 	return append_node_json(info, json_object_get(report->json, "nodes"));
 }
 
-/* A disk of a later release is not lost, so nothing may advise to go on without it. */
+/*
+ * A disk of a later release is not lost, so nothing may advise to go on without it. An overwritten
+ * last copy would be lost if the volume stopped.
+ */
 static void advise_last_resorts(json_t *volume)
 {
-	if (json_find(json_object_get(volume, "nodes"), "rejection", "newer"))
-		return;
+	const json_t *node;
+	size_t i;
+
+	for_each_node(volume, i, node)
+		if (json_is(node, "rejection", "newer") ||
+		    (json_flag(node, "overwritten") &&
+		     (json_flag(node, "needed") || json_flag(node, "last_holder"))))
+			return;
 	advise_no_quorum(volume);
 	advise_rescue(volume);
 	advise_last_copies(volume);

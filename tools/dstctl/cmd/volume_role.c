@@ -83,6 +83,9 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 	    *json_text(role.volume, "reason") && check == is_settled && !option(ctx, "client"))
 		warn("warning: this machine can't take over now: %s",
 		     json_text(role.volume, "reason"));
+	if (result >= 0 && json_number(role.volume, "mismatched"))
+		warn("warning: the copies of %s differ, and another primary may read another version. %s",
+		     ctx->args[0], "'dstctl status' on the primary has the repair");
 	if (result >= 0 && check == is_settled)
 		warn_of_own_servers(ctx, role.volume);
 	json_decref(role.volume);

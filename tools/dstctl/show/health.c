@@ -143,6 +143,13 @@ static bool has_standby_problem(const json_t *volume)
 	       has_problem(volume, "standby-lacks-copies");
 }
 
+/* For a standby. */
+static bool has_data_problem(const json_t *volume)
+{
+	return json_number(volume, "mismatched") || json_number(volume, "unreadable") ||
+	       has_problem(volume, "primary-troubled");
+}
+
 static enum health assess(const json_t *volume, const struct node_counts *node_counts)
 {
 	bool degraded = json_is(volume, "state", "degraded");
@@ -152,7 +159,8 @@ static enum health assess(const json_t *volume, const struct node_counts *node_c
 	if (json_is(volume, "state", "standby"))
 		return !json_flag(volume, "has_primary") ? DOWN :
 		       has_standby_problem(volume) || node_counts->missing ||
-		       has_problem(volume, "requests-failed") ? DEGRADED : HEALTHY;
+		       has_problem(volume, "requests-failed") || has_data_problem(volume) ?
+		       DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || node_counts->lacks_one ||
 	    lacks_copies(volume, node_counts) || json_flag(volume, "writes_lost") ||
@@ -164,6 +172,11 @@ static enum health assess(const json_t *volume, const struct node_counts *node_c
 	    has_problem(volume, "copies-moving-apart"))
 		return DEGRADED;
 	return degraded || node_counts->missing > node_counts->joining ? DEGRADED : HEALTHY;
+}
+
+static const char *mismatch_text(const json_t *volume)
+{
+	return has_parity(volume) ? "the parity does not match the data" : "the copies differ";
 }
 
 static json_t *summarize(const json_t *volume, enum health health, int64_t tolerated)
@@ -180,6 +193,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string(has_problem(volume, "split-brain") ? "split brain" :
 				   has_problem(volume, "no-route") ? "can't reach the primary" :
 				   health == DOWN ? "no primary" :
+				   json_number(volume, "mismatched") ? mismatch_text(volume) :
+				   has_data_problem(volume) ? "the primary reports a problem" :
 				   json_flag(volume, "client") ? "a client" :
 				   has_problem(volume, "no-failover") ? "can't take over" :
 				   has_problem(volume, "standby-lacks-copies") ? NO_WRITES :
@@ -209,8 +224,7 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 	if (json_number(volume, "failed_writes"))
 		return json_string("some data can't be written");
 	if (json_number(volume, "mismatched") && json_is(volume, "state", "active"))
-		return json_string(has_parity(volume) ? "the parity does not match the data" :
-							"the copies differ");
+		return json_string(mismatch_text(volume));
 	if (has_problem(volume, "no-failover") && json_is(volume, "state", "active"))
 		return json_string("no failover is possible");
 	if (has_problem(volume, "no-route"))

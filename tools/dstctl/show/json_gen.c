@@ -199,6 +199,8 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "slow_sectors", json_boolean(info->slow_sectors));
 	json_object_set_new(json, "advice", json_string(dst_advice__name(info->advice)));
 	json_object_set_new(json, "provisioning", json_string(dst_provisioning__name(info->provisioning)));
+	json_object_set_new(json, "overwritten", json_boolean(info->overwritten));
+	json_object_set_new(json, "troubled", json_boolean(info->troubled));
 	return json;
 }
 

@@ -154,6 +154,14 @@ static void advise_rejected(json_t *problem, const struct dst_node_info *node, b
 	}
 }
 
+static void advise_acceptance(json_t *problem, const struct dst_node_info *node)
+{
+	add_advice(problem, "No other node has its data, and only the running volume knows where that is. DO NOT STOP THE VOLUME");
+	add_advice(problem, "End the program that has written to the disk");
+	add_advice(problem, "Then go on with what the disk has, and check the file system. ANY FILE MAY BE DAMAGED");
+	add_command(problem, "dstctl volume clear %s --accept-data-loss", node->volume);
+}
+
 static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 {
 	if (node->needed)
@@ -309,6 +317,10 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 	}
 	if (node->rejection == DST_REJECTION_NEWER) {
 		add_advice(problem, "Upgrade DST on this machine. The disk is intact, so keep it");
+		return;
+	}
+	if (node->overwritten && (node->needed || node->last_holder)) {
+		advise_acceptance(problem, node);
 		return;
 	}
 	/* A change of the members needs a quorum: advise_no_quorum(). */

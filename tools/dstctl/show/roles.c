@@ -91,6 +91,12 @@ void add_primary_problems(json_t *volume)
 				      ". See also the status on the standby" : "");
 	if (alone)
 		add_command(problem, "dstctl volume attach %s", json_text(volume, "name"));
+	/* The primary can't tell a client from a standby that abstains for another reason. */
+	if (*why && json_flag(volume, "shared") && json_flag(volume, "has_standby") &&
+	    !missing_copies(volume)) {
+		add_advice(problem, "A client never takes over. To make it a standby, run there");
+		add_command(problem, "dstctl volume attach %s", json_text(volume, "name"));
+	}
 	add_common_problems(volume, "a standby");
 }
 
@@ -102,6 +108,68 @@ static uint32_t advice_of(const json_t *volume)
 	       !json_is(volume, "advice", dst_advice__name(advice)))
 		advice++;
 	return advice;
+}
+
+static void send_to_primary(json_t *problem, const json_t *volume)
+{
+	add_advice(problem, "For the details and the repair, run on the primary");
+	add_command(problem, "dstctl status %s", json_text(volume, "name"));
+}
+
+/* Returns true if the primary reports a problem through all nodes but those of its own machine. */
+static bool is_troubled(const json_t *volume)
+{
+	const json_t *node, *calm = NULL;
+	size_t troubled = 0, i;
+
+	for_each_node(volume, i, node) {
+		troubled += json_flag(node, "troubled");
+		if (!node_works(node) || json_flag(node, "troubled"))
+			continue;
+		if (calm && json_number(calm, "machine") != json_number(node, "machine"))
+			return false;
+		calm = node;
+	}
+	return troubled > 1;
+}
+
+/* Adds what the primary has found wrong with the data. A failover would not mend it. */
+static void add_data_problems(json_t *volume)
+{
+	json_t *problems = json_object_get(volume, "problems");
+	uint64_t unreadable = json_number(volume, "unreadable");
+	uint64_t mismatched = json_number(volume, "mismatched");
+	char size[32];
+
+	if (mismatched)
+		send_to_primary(add_problem(problems, "copies-differ",
+					    "a scrub has found that %s differ. The wrong version may be on this machine",
+					    size_text(mismatched, size)), volume);
+	if (unreadable > json_number(volume, "failed_reads"))
+		send_to_primary(add_problem(problems, "data-unreadable",
+					    "%s have sectors that can't be read",
+					    size_text(unreadable, size)), volume);
+	if (!mismatched && !unreadable && is_troubled(volume))
+		send_to_primary(add_problem(problems, "primary-troubled",
+					    "the primary reports a problem with the data, or with several disks"),
+				volume);
+}
+
+/* Adds what the primary has found wrong with a node that this machine reaches. */
+static void add_reported_problem(json_t *volume, const json_t *node)
+{
+	bool outdated = json_is(node, "state", "outdated") && json_flag(volume, "has_primary");
+	json_t *problem;
+
+	if (!outdated && (!json_flag(node, "troubled") || is_troubled(volume)))
+		return;
+	problem = add_problem(json_object_get(volume, "problems"),
+			      outdated ? "node-outdated" : "node-troubled", "node %ju (%s): %s",
+			      (uintmax_t)json_number(node, "index"), json_text(node, "where"),
+			      outdated ? "the primary goes on without it" :
+					 "the primary reports a problem with its disk");
+	json_object_set(problem, "node", json_object_get(node, "index"));
+	send_to_primary(problem, volume);
 }
 
 /* Adds all problems to the volume of a standby. Only its primary can do something for a node. */
@@ -128,12 +196,15 @@ void add_standby_problems(json_t *volume)
 			    "Otherwise choose the side to keep, and run 'dstctl node resolve' for a node of the other side",
 			    "All writes of that other side are lost");
 	add_common_problems(volume, "this machine");
+	add_data_problems(volume);
 	if (json_number(volume, "held"))
 		add_problem(problems, "requests-wait", "requests that wait: %ju",
 			    (uintmax_t)json_number(volume, "held"));
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
-		if (!json_is(node, "state", "reconnecting"))
+		if (!json_is(node, "state", "reconnecting")) {
+			add_reported_problem(volume, node);
 			continue;
+		}
 		problem = add_problem(problems, "node-reconnecting",
 				      "node %ju (%s) can't be used from here%s%s",
 				      (uintmax_t)json_number(node, "index"),
@@ -144,6 +215,10 @@ void add_standby_problems(json_t *volume)
 		json_object_set(problem, "node", json_object_get(node, "index"));
 		if (advise_key(problem, json_text(node, "where"), advice_of(node)))
 			continue;
+		if (advice_of(node) == DST_ADVICE_FIREWALL) {
+			add_advice(problem, advice_for(DST_ADVICE_FIREWALL, "") + strlen(". "));
+			continue;
+		}
 		/* A standby believes no address that only one node names. */
 		if (*json_text(node, "where") && !(*why && json_flag(volume, "has_primary")))
 			continue;

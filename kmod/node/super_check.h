@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Notices that another program has overwritten the disk of a node: see super_check.c.
+ */
+#ifndef _DSTB_SUPER_CHECK_H
+#define _DSTB_SUPER_CHECK_H
+
+#include <linux/workqueue.h>
+
+#include "lib/leg.h"
+#include "uapi/dst_disk.h"
+
+#define DSTB_OVERWRITTEN	"its superblock was overwritten while it was in use"
+
+/**
+ * struct dstb_check_io - reads the head of a superblock, or reads or writes the canary
+ * @req:	the request
+ * @leg:	its leg
+ * @bio:	its data
+ * @vecs:	of @bio
+ * @status:	the result
+ */
+struct dstb_check_io {
+	struct dstb_request req;
+	struct dstb_leg leg;
+	struct bio bio;
+	struct bio_vec vecs[2];
+	blk_status_t status;
+};
+
+/**
+ * struct dstb_super_check - compares the superblocks of a disk with those that it was given
+ * @work:	begins the regular check, and judges the result of each check
+ * @due:	jiffies of the next regular check. Read anywhere
+ * @running:	@ios are on their way, or @work has yet to judge them. Under set->lock
+ * @ended:	how many of them have ended. Under the lock of the node
+ * @least:	the sequence number that a superblock must have at least
+ * @has_canary: it was written since the link came up
+ * @buffers:	of @ios; freed with the node
+ * @ios:	one for each superblock, and one for the canary
+ */
+struct dstb_super_check {
+	struct work_struct work;
+	unsigned long due;
+	bool running;
+	u8 ended;
+	u64 least;
+	bool has_canary;
+	void *buffers;
+	struct dstb_check_io ios[DST_DISK_COPIES + 1];
+};
+
+bool dstb_super_check_init(struct dstb_node *node);
+void dstb_super_check_begin(struct dstb_node *node);
+void dstb_super_check_wait(struct dstb_node *node);
+
+#endif /* _DSTB_SUPER_CHECK_H */
