@@ -132,12 +132,21 @@ static void advise_failed(json_t *problem, const struct dst_volume_info *volume,
 	advise_resume(problem, node);
 }
 
-static void advise_rejected(json_t *problem, const struct dst_node_info *node, bool replaceable)
+static void advise_rejected(json_t *problem, const struct dst_volume_info *volume,
+			    const struct dst_node_info *node)
 {
+	char uuid[37];
+
+	uuid_text(volume->uuid, uuid);
+	if (node->overwritten)
+		add_advice(problem, "End the program that has written to it");
 	if (node->rejection == DST_REJECTION_FENCED) {
 		add_advice(problem, "Find out whether another machine uses the volume");
-	} else if (!replaceable) {
+	} else if (node->needed) {
 		add_advice(problem, "No other node has its data. Attach the right disk");
+	} else if (node->overwritten && is_pool_address(node->where, uuid)) {
+		advise_replace(problem, node,
+			       "The rest of its pool may be damaged too, so move the copy to another pool, or to a new one");
 	} else if (node->rejection == DST_REJECTION_SPLIT_BRAIN) {
 		add_advice(problem,
 			   "You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST");
@@ -301,8 +310,6 @@ bool advise_key(json_t *problem, const char *where, uint32_t advice)
 static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 			const struct dst_node_info *node)
 {
-	bool replaceable = !node->needed;
-
 	if (node->needs_resume) {
 		add_advice(problem, "Resume it ONLY IF NO OTHER MACHINE HAS WRITTEN TO THE EXPORT");
 		advise_resume(problem, node);
@@ -340,7 +347,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		advise_failed(problem, volume, node);
 		break;
 	case DST_NODE_STATE_REJECTED:
-		advise_rejected(problem, node, replaceable);
+		advise_rejected(problem, volume, node);
 		break;
 	case DST_NODE_STATE_OUTDATED:
 		advise_outdated(problem, node);

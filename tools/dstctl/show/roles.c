@@ -222,6 +222,10 @@ void add_standby_problems(json_t *volume)
 		/* A standby believes no address that only one node names. */
 		if (*json_text(node, "where") && !(*why && json_flag(volume, "has_primary")))
 			continue;
+		if (!strncmp(json_text(node, "where"), "export:", strlen("export:"))) {
+			send_to_primary(problem, volume);
+			continue;
+		}
 		add_advice(problem,
 			   "If the status on the primary shows a disk that is not listed here, give its address");
 		add_command(problem, "dstctl volume attach %s ITS-DISK", json_text(volume, "name"));
