@@ -10,6 +10,7 @@
 #define _DSTB_RELEASE_H
 
 #ifdef __KERNEL__
+#include <linux/stdarg.h>	/* sprintf.h of Linux 6.12.0 needs it, and does not include it */
 #include <linux/sprintf.h>
 #include <linux/types.h>
 #else

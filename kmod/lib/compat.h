@@ -9,6 +9,7 @@
 #include <crypto/hmac.h>
 #include <crypto/sha2.h>
 #include <linux/bio.h>
+#include <linux/blk-mq.h>
 #include <linux/blkdev.h>
 #include <linux/btf.h>
 #include <linux/dcache.h>
@@ -62,6 +63,20 @@ static inline void dstb_limits_no_unmap_zeroes(struct queue_limits *lim)
 	lim->max_hw_wzeroes_unmap_sectors = 0;
 #endif
 }
+
+/* New in 6.14, and in later releases of 6.12. */
+#ifndef DSTB_HAS_UPDATE_FROZEN
+static inline int queue_limits_commit_update_frozen(struct request_queue *queue,
+						    struct queue_limits *lim)
+{
+	int err;
+
+	blk_mq_freeze_queue(queue);
+	err = queue_limits_commit_update(queue, lim);
+	blk_mq_unfreeze_queue(queue);
+	return err;
+}
+#endif
 
 /* The RAID6 library of 7.3 has functions in place of pointers. */
 #ifndef RAID6_MIN_DISKS

@@ -22,6 +22,8 @@ static __maybe_unused size_t probe(void)
 	return (size_t)hmac_sha256_usingrawkey;
 #elif defined(PROBE_WQ_PERCPU)
 	return WQ_PERCPU;
+#elif defined(PROBE_UPDATE_FROZEN)
+	return (size_t)queue_limits_commit_update_frozen;
 #else
 	return 0;
 #endif
