@@ -7,6 +7,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/machines
 load ../lib/parity
+load ../lib/served
 
 # busy_mirror: v is a mirror of two hard disks with mq-deadline, which holds a request of a lower class for 10 s
 busy_mirror() {
@@ -38,6 +39,15 @@ busy_mirror() {
 		[ "$longest" -lt 2000 ]
 		equal outages "$(dstctl node show v --json | jq '[.[].outages] | add')" 0
 	done
+}
+
+@test "dst-serve has the default class, whoever starts it" {
+	far
+	files
+	truncate -s 8M "$files/e"
+	serve_with=(ionice -c 3)
+	serves e "$files/e"
+	equal classes "$(for task in /proc/"$served"/task/*; do ionice -p "${task##*/}"; done | sort -u)" 'best-effort: prio 4'
 }
 
 # state: prints the first MiB of v as a checksum, its problems, and the outages of its nodes
