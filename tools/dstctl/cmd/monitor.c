@@ -321,6 +321,16 @@ static void check_volume(const struct monitor *monitor, const json_t *volume, js
 	json_object_set_new(state, "remind_at", json_integer(remind_at));
 }
 
+/*
+ * Loads the primary's new policy. If that fails, an alert follows. The name comes from a disk, so
+ * the library must not take it for a path. No policy of DST has a dot in its name.
+ */
+static void load_shipped_policy(const struct context *ctx, const char *name)
+{
+	if (!strpbrk(name, "./"))
+		dst_policy__load(ctx->dst, name, NULL);
+}
+
 /* Forgets the volumes that are gone. Returns an exit status. */
 static int check_volumes(struct monitor *monitor)
 {
@@ -338,10 +348,9 @@ static int check_volumes(struct monitor *monitor)
 		key = json_text(volume, is_volume(volume) ? "uuid" : "name");
 		state = json_incref(json_object_get(monitor->volumes, key));
 		state = state ? state : json_pack("{s:{}}", "links");
-		/* Load the primary's new policy. If that fails, an alert follows. */
 		if (json_is(volume, "state", "standby") &&
 		    json_flag(volume, "standby_lacks_policy"))
-			dst_policy__load(monitor->ctx->dst, json_text(volume, "policy"), NULL);
+			load_shipped_policy(monitor->ctx, json_text(volume, "policy"));
 		check_volume(monitor, volume, state);
 		json_object_set_new(states, key, state);
 	}
