@@ -6,6 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 load ../lib/group
+load ../lib/lvm-conf
 
 # LVM has many warnings for a disk that vanishes.
 warning_allow '^  WARNING: '
@@ -149,4 +150,45 @@ suspend_pool() {
 	/usr/lib/dst/lvm start c
 	equal tables "$(dmsetup table | grep ^my--vg)" "$before"
 	equal data "$(sum /dev/copy/db)" "$(sum /dev/my-vg/db)"
+}
+
+@test "the group starts after an lvcreate that was cut off, and takes further snapshots" {
+	local trace=$BATS_TEST_TMPDIR/trace options at step n=0
+	group 4M
+	dd if=/dev/urandom of=/dev/my-vg/db bs=64k count=1 conv=fsync status=none
+	data=$(sum /dev/my-vg/db)
+	for options in '-s -kn my-vg/db' '-V 4M -T my-vg/pool'; do
+		# LVM sends two messages to the thin pool. The kill comes before, between or after them.
+		for at in 0 1 2; do
+			# shellcheck disable=SC2086 # a list of words
+			create() { strace -o "$trace" -e trace=ioctl "${@:2}" lvcreate -qq -n "$1" $options 2> /dev/null; }
+			create probe
+			lvremove -qq -y my-vg/probe
+			step=$(($(grep ^ioctl "$trace" | grep -n -m 1 DM_TARGET_MSG | sed 's/:.*//') + at))
+			not create "cut$((++n))" -e inject=ioctl:signal=KILL:when=$step
+			equal messages "$(grep -c 'DM_TARGET_MSG.* = 0$' "$trace")" $at
+			lose_device
+			unit stop
+			take_over
+			equal data "$(sum /dev/my-vg/db)" "$data"
+			[[ $options != -s* ]] || equal snapshot "$(sum /dev/my-vg/cut$n)" "$data"
+			lvcreate -qq -s -n next my-vg/db
+			lvremove -qq -y my-vg/next my-vg/cut$n
+		done
+	done
+}
+
+@test "the group starts with a host's own settings: for output, a system ID, a list of groups, and a devices file" {
+	group 4M
+	lvm_conf 'global { system_id_source = "lvmlocal" } local { system_id = "alpha" }'
+	unit stop
+	vgchange -qq --yes --systemid alpha my-vg
+	local host='activation { volume_list = [ "root" ] } devices { use_devicesfile = 1 }'
+	lvm_conf "$host $other_output"
+	mkdir -p "$LVM_SYSTEM_DIR/devices"
+	touch "$LVM_SYSTEM_DIR/devices/system.devices"
+	unit start
+	test -b /dev/my-vg/db
+	/usr/lib/dst/backup my-vg/db "$BATS_TEST_TMPDIR/backup"
+	/usr/lib/dst/backup my-vg/db "$BATS_TEST_TMPDIR/backup" | grep incremental
 }
