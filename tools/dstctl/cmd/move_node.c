@@ -125,6 +125,10 @@ int move_check(const struct move *move)
 	struct pooled *vol = move->vol;
 	const struct machine *m;
 
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (m != move->to && (m == vol->primary || is_peer(move, m)) &&
+		    (check_not_loopback(move->to) || (is_peer(move, m) && check_not_loopback(m))))
+			return EXIT_REFUSED;
 	if (check_may_write_behind(move) || check_fits(vol, move->to, 0) ||
 	    check_copy_room(json_object_get(move->to->view, "pool"), move->to->name,
 			    copy_on(vol, move->to), move_size(move), keeps_snapshot(move)) ||

@@ -74,6 +74,19 @@ void ask_probe(struct pooled *vol, struct machine *from, const json_t *names)
 		machine_ask(from, command);
 }
 
+/* Refuses a machine whose pool only it can reach, for a volume that has other machines, too. */
+int check_not_loopback(const struct machine *machine)
+{
+	const json_t *pool = json_object_get(machine->view, "pool");
+	const char *host = host_of(json_text(pool, "listen"));
+
+	if (strncmp(host, "127.", 4) && strcmp(host, "::1"))
+		return 0;
+	return refuse_with(EADDRNOTAVAIL,
+			   "the pool of %s listens on the loopback address %s, which no other machine can reach. Run there: dstctl pool create %s --listen IP-ADDRESS",
+			   machine->name, host, json_text(pool, "name"));
+}
+
 /**
  * check_links() - refuse a new volume if a machine that may run it can't reach each node
  * @vol:	has all its copies
@@ -86,6 +99,9 @@ int check_links(struct pooled *vol, const json_t *names, size_t nr_sync)
 {
 	size_t i;
 
+	for (i = 0; word_at(names, 1) && word_at(names, i); i++)
+		if (check_not_loopback(cluster_find(&vol->cluster, word_at(names, i))))
+			return EXIT_REFUSED;
 	for (i = 0; i < nr_sync; i++)
 		ask_probe(vol, cluster_find(&vol->cluster, word_at(names, i)), names);
 	return cluster_wait(&vol->cluster);

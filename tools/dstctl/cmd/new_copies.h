@@ -9,6 +9,7 @@
 
 int pool_probe(struct context *ctx);
 void ask_probe(struct pooled *vol, struct machine *from, const json_t *names);
+int check_not_loopback(const struct machine *machine);
 int check_links(struct pooled *vol, const json_t *names, size_t nr_sync);
 int check_sectors(const struct pooled *vol, const struct machine *machine);
 int undo_creation(struct pooled *vol);
