@@ -115,6 +115,8 @@ static int make_lv(const struct pool *pool, const char *name, uint64_t size, jso
 	    !json_is(copy, "role", json_text(tags, "role")) || json_is(copy, "state", "deleting"))
 		return refuse_with(EEXIST, "the pool has another copy %s. See 'dstctl pool show'",
 				   name);
+	if (check_no_holes(copy))
+		return EXIT_REFUSED;
 	if (!json_flag(copy, "active") && lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, name))))
 		return EXIT_REFUSED;
 	/* An unfinished copy may be left from another command, with other tags. */

@@ -39,8 +39,10 @@ static int take_thin_pool(const char *name, struct pool *pool)
 		return refuse_with(EEXIST, "this machine has the pool %s already", pool_name(pool));
 	json_object_set(pool->config, "group", json_array_get(parts, 0));
 	json_object_set(pool->config, "thin", json_array_get(parts, 1));
+	pool->error = textf("'%s' is neither a disk, nor GROUP/NAME of a thin pool that 'lvs' lists",
+			    name);
 	if (json_array_size(parts) != 2 || !lvm_find_disks(pool))
-		return refuse("'%s' is neither a disk, nor GROUP/NAME of a thin pool", name);
+		return refuse("%s", pool->error);
 	if (!pool_read(pool))
 		return refuse("%s", pool->error);
 	/* Skip the check for an existing pool, so that its allow-list can always be changed. */
@@ -61,6 +63,8 @@ int pool_create(struct context *ctx)
 	if (!pool_load(&pool) && pool.config)
 		return refuse("%s%s", pool.error, pool_check_config(&pool) ? "" :
 			      ". If it is lost, run 'dstctl pool remove' first");
+	if (!pool.config && path_exists(POOL_FILE))
+		return refuse("%s", pool.error);
 	if (!pool.config)
 		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));
 	if (option(ctx, "overcommit"))
@@ -75,8 +79,8 @@ int pool_create(struct context *ctx)
 	    lvm(&pool, WORDS("lvchange", "--errorwhenfull", "y", pool_name(&pool))))
 		return EXIT_REFUSED;
 	mkdir(CONFIG_FOLDER, 0755);
-	if (pool_require_zeroing(&pool) ||
-	    lvm(&pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(&pool))) ||
+	lvm_register_disks(&pool);
+	if (pool_require_zeroing(&pool) || pool_note_repair(&pool) || pool_activate(&pool) ||
 	    update_pool_exports(ctx, &pool) || write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;
 	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
@@ -90,6 +94,7 @@ int pool_create(struct context *ctx)
 /* Without a disk argument, this only removes POOL_FILE. No data is lost, even on absent disks. */
 int pool_remove(struct context *ctx)
 {
+	const json_t *disks;
 	struct pool pool;
 
 	if (ctx->nargs)
@@ -98,7 +103,7 @@ int pool_remove(struct context *ctx)
 		return EXIT_REFUSED;
 	if (pool_load(&pool) && json_array_size(pool.copies))
 		return refuse_with(EBUSY, "the pool still has copies. See 'dstctl pool show'");
-	if (pool_check_config(&pool))
+	if (!pool.config || pool_check_config(&pool))
 		return refuse("%s", pool.error);
 	if (!pool.error && json_array_size(pool.snapshots))
 		return refuse_with(EBUSY, "the pool still has snapshots. %s. %s",
@@ -109,10 +114,12 @@ int pool_remove(struct context *ctx)
 	if (ctx->json)
 		return print_json(json_pack("{s:s}", "removed", pool_name(&pool)));
 	printf("DST no longer uses %s. Its disks are unchanged\n", pool_name(&pool));
+	/* The host may hide these disks from LVM, or see another group with this name. */
+	disks = json_object_get(pool.config, "disks");
 	if (!pool.error && pool_owns_group(&pool))
-		printf("To free them: vgremove %s && pvremove %s\n",
-		       json_text(pool.config, "group"),
-		       join(json_object_get(pool.config, "disks"), " "));
+		printf("To free them: vgremove --devices %s %s && pvremove --devices %s %s\n",
+		       join(disks, ","), json_text(pool.config, "group"), join(disks, ","),
+		       join(disks, " "));
 	return 0;
 }
 

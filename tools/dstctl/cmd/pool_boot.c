@@ -56,6 +56,11 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 
 	if (!json_is(copy, "owner", HOST_OWNER))
 		return 0;
+	if (may_have_holes(copy)) {
+		warn("warning: the copy %s may have lost data when LVM repaired the pool, and stays off. See 'dstctl status'",
+		     name);
+		return 0;
+	}
 	if (activate_copy(pool, copy))
 		return EXIT_REFUSED;
 	if (json_is(copy, "state", "deleting")) {
@@ -106,12 +111,13 @@ int restore_pool(json_t *config)
 	/* Store changed device names of the disks, or each status would search all devices. */
 	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
 		write_json(pool.config, POOL_FILE);
-	/* LVM must not resume a pvmove that no dstctl supervises. */
-	if (lvm(&pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(&pool))) ||
+	lvm_register_disks(&pool);
+	status = pool_note_repair(&pool);
+	if (pool_activate(&pool) ||
 	    (!lvm_number(pool.thin, "lv_active_locally") && pool_abort_move(&pool)))
 		return EXIT_REFUSED;
 	/* If this fails, the copies still start, but zeroes must be written to them in full. */
-	status = pool_require_zeroing(&pool);
+	status |= pool_require_zeroing(&pool);
 	status |= prepare_metadata(&pool);
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
@@ -132,7 +138,8 @@ int export_pool(const struct context *ctx, struct pool *pool)
 	size_t i;
 
 	json_array_foreach(pool->copies, i, copy) {
-		if (!json_is(copy, "owner", HOST_OWNER) || json_is(copy, "state", "deleting"))
+		if (!json_is(copy, "owner", HOST_OWNER) || json_is(copy, "state", "deleting") ||
+		    may_have_holes(copy))
 			continue;
 		export.name = json_text(copy, "name");
 		export.json = export_of_copy(pool, export.name, json_text(copy, "key"));

@@ -103,12 +103,14 @@ static int wipe_disks(const struct context *ctx, const json_t *fresh)
 /* Adds @fresh from take_disks() to the volume group. */
 int extend_group(const struct context *ctx, const struct pool *pool, json_t *fresh)
 {
-	json_t *command = WORDS("vgextend", "--metadatasize", metadata_area_for(pool),
-				json_text(pool->config, "group"));
+	json_t *command = WORDS("vgextend", "--pvmetadatacopies", "1", "--metadatasize",
+				metadata_area_for(pool), json_text(pool->config, "group"));
 
 	json_array_extend(command, fresh);
-	return wipe_disks(ctx, fresh) || (json_array_size(fresh) && lvm(pool, command)) ||
-	       write_json(pool->config, POOL_FILE);
+	if (wipe_disks(ctx, fresh) || (json_array_size(fresh) && lvm(pool, command)))
+		return EXIT_REFUSED;
+	lvm_register_disks(pool);
+	return write_json(pool->config, POOL_FILE);
 }
 
 /* Tells LVM the new size of each disk of the command line that has grown. */
@@ -184,6 +186,7 @@ int make_from_disks(const struct context *ctx, struct pool *pool)
 	if (json_array_size(fresh)) {
 		json_object_set_new(pool->config, "group", new_group_name());
 		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
+				"--physicalextentsize", "4m", "--pvmetadatacopies", "1",
 				"--metadatasize", metadata_area_for(pool),
 				json_text(pool->config, "group"));
 		json_array_extend(command, fresh);

@@ -182,12 +182,15 @@ static int reduce_group(const struct context *ctx, struct pool *pool)
 /* Removes LVM's label from a disk that has left the group, and the disk from POOL_FILE. */
 static int release_disk(struct pool *pool, const char *path)
 {
-	const json_t *row = pool_find_disk(lvm_report(pool, "pv", "pv_name,vg_name"), path);
+	const json_t *row = pool_find_disk(lvm_report(pool, "pv", "pv_name,pv_uuid,vg_name"), path);
 	json_t *disks = json_object_get(pool->config, "disks");
 	size_t i = json_array_size(disks);
 
-	if (row && !*json_text(row, "vg_name") && lvm(pool, WORDS("pvremove", path)))
-		return EXIT_REFUSED;
+	if (row && !*json_text(row, "vg_name")) {
+		lvm_unregister_disk(row);
+		if (lvm(pool, WORDS("pvremove", path)))
+			return EXIT_REFUSED;
+	}
 	while (i--)
 		if (same_device(word_at(disks, i), path))
 			json_array_remove(disks, i);
@@ -198,14 +201,21 @@ static int release_disk(struct pool *pool, const char *path)
 static int drop_missing(const struct context *ctx, struct pool *pool)
 {
 	const char *error = pool->error;
+	const json_t *disks, *disk;
+	size_t i;
 
 	if (ctx->nargs > 1 || !lvm_number(pool->thin, "vg_missing_pv_count") ||
 	    !pool_owns_group(pool) || json_is(pool->thin, "lv_health_status", "partial"))
 		return refuse("%s", error);
-	if (pool_find_disk(pool_disks(pool), ctx->args[0]))
+	disks = pool_disks(pool);
+	if (pool_find_disk(disks, ctx->args[0]))
 		return refuse("%s is not the disk that the pool lacks. See 'pvs'", ctx->args[0]);
-	return lvm(pool, WORDS("vgreduce", "--removemissing", json_text(pool->config, "group"))) ||
-	       write_json(pool->config, POOL_FILE) || print_pool(ctx, pool);
+	if (lvm(pool, WORDS("vgreduce", "--removemissing", json_text(pool->config, "group"))))
+		return EXIT_REFUSED;
+	json_array_foreach(disks, i, disk)
+		if (!is_block(json_text(disk, "pv_name")))
+			lvm_unregister_disk(disk);
+	return write_json(pool->config, POOL_FILE) || print_pool(ctx, pool);
 }
 
 /* With one argument, the data moves to the other disks of the pool. */

@@ -50,6 +50,21 @@ static json_t *add_deleted_elsewhere(json_t *problems, const json_t *copy)
 	return problem;
 }
 
+static json_t *add_holes(json_t *problems, const json_t *copy)
+{
+	const char *name = json_text(copy, "name"), *volume = json_text(copy, "volume");
+	json_t *problem;
+
+	if (!may_have_holes(copy))
+		return NULL;
+	problem = add_problem(problems, "copy-repaired",
+			      "its copy here may have lost data when LVM repaired the pool, and stays off. If it is the last copy, 'dstctl copy set %s --tag holes=no' accepts the loss, and 'dstctl config restore' starts it. If another machine has a copy in sync, DESTROY this one and make it anew",
+			      name);
+	add_command(problem, "dstctl copy remove %s --accept-data-loss", name);
+	add_command(problem, "dstctl node replace %s NUMBER --on MACHINE", volume);
+	return problem;
+}
+
 /* The machine that should run the volume may be lost, or may have lost its pool. */
 static json_t *add_no_primary(json_t *problems, const json_t *copy, const struct dstb_super *super)
 {
@@ -134,7 +149,9 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 	json_t *problems = json_array();
 	const char *summary = "its copy here was replaced";
 
-	if (add_unfinished(problems, copy)) {
+	if (add_holes(problems, copy)) {
+		summary = "its copy here may have lost data";
+	} else if (add_unfinished(problems, copy)) {
 		summary = "it will not start at boot";
 	} else if (add_deleted_elsewhere(problems, copy)) {
 		summary = "it was deleted on other machines";

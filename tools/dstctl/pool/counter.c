@@ -11,16 +11,13 @@
 static const char *backup_lv(const struct pool *pool)
 {
 	struct pool group = { .config = pool->config };
-	const json_t *rows = lvm_report(&group, "lv", "lv_full_name");
-	const char *name;
-	unsigned int i;
-	size_t k;
+	const json_t *rows = lvm_report(&group, "lv", "vg_name,lv_name"), *row;
+	size_t i;
 
-	for (k = 0; k < json_array_size(rows); k++) {
-		name = json_text(json_array_get(rows, k), "lv_full_name");
-		if (sscanf(name, textf("%s_meta%%u", pool_name(pool)), &i) == 1)
+	json_array_foreach(rows, i, row)
+		if (json_is(row, "vg_name", json_text(pool->config, "group")) &&
+		    is_old_metadata(pool, row))
 			return NULL;
-	}
 	return rows ? textf("%s_meta0", pool_name(pool)) : NULL;
 }
 
@@ -33,17 +30,20 @@ static const char *backup_lv(const struct pool *pool)
 int reset_counter(const struct pool *pool)
 {
 	const char *name = pool_name(pool), *backup;
+	struct pool after = { .config = pool->config };
 
 	if (json_find(pool->lvs, "lv_active_locally", "1") || thin_counter(pool) < RESET_FROM)
 		return 0;
 	warn("rewriting the metadata of the pool %s, to reset its snapshot counter", name);
 	backup = backup_lv(pool);
-	if (lvm(pool, WORDS("lvchange", "-an", name)) ||
+	if (pool_expect_repair(pool) || lvm(pool, WORDS("lvchange", "-an", name)) ||
 	    lvm(pool, WORDS("lvconvert", "--repair", name)))
 		warn("warning: the snapshot counter was not reset");
 	else if (!backup)
 		warn("warning: old metadata is left as %s_meta*. 'lvremove' frees its room", name);
 	else
 		lvm(pool, WORDS("lvremove", "--yes", backup));
-	return lvm(pool, WORDS("lvchange", "-ay", name));
+	if (pool_read(&after))
+		pool_note_repair(&after);
+	return pool_activate(pool);
 }

@@ -18,9 +18,10 @@ json_t *pool_disks(struct pool *pool)
 	size_t i;
 
 	rows = lvm_report(pool, "pv",
-			  "pv_name,pv_uuid,pv_size,pv_used,pv_free,pe_start,dev_size,vg_name");
+			  "pv_name,pv_uuid,pv_size,pv_used,pv_free,pe_start,dev_size,vg_name,vg_uuid");
 	json_array_foreach(rows, i, row)
-		if (json_is(row, "vg_name", json_text(pool->config, "group")))
+		if (json_is(row, "vg_name", json_text(pool->config, "group")) &&
+		    (!pool->thin || json_is(row, "vg_uuid", json_text(pool->thin, "vg_uuid"))))
 			json_array_append(disks, row);
 	return disks;
 }

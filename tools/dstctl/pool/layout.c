@@ -95,6 +95,7 @@ int make_thin_pool(struct pool *pool)
 	if (!data)
 		return refuse("%s", pool->error ?: "the disks are too small for a pool");
 	return lvm(pool, WORDS("lvcreate", "--thinpool", pool_name(pool), "-L", textf("%jub", data),
-			       "--zero", "y", "--chunksize", textf("%jub", chunk),
+			       "--zero", "y", "--discards", "passdown",
+			       "--chunksize", textf("%jub", chunk),
 			       "--poolmetadatasize", textf("%jub", metadata)));
 }

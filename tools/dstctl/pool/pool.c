@@ -10,7 +10,7 @@
 #include "pool/keys.h"
 
 static const char *const lv_fields[] = {
-	"lv_uuid",
+	"lv_uuid", "lv_time", "vg_uuid",
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
@@ -58,6 +58,8 @@ static void add_lv(struct pool *pool, json_t *row)
 
 	json_array_append(pool->lvs, row);
 	json_object_set(lv, "thin_id", json_object_get(row, "thin_id"));
+	if (pool->repaired)
+		json_object_set_new(lv, "holes", json_string("maybe"));
 	if (!strncmp(json_text(row, "lv_name"), SPARE_PREFIX, strlen(SPARE_PREFIX)))
 		return;
 	if (!strchr(json_text(lv, "name"), '+')) {
@@ -83,6 +85,29 @@ static void mark_origins(struct pool *pool)
 					"cloning", json_object_get(copy, "volume"));
 }
 
+/* Sets @pool->thin, and returns the rows of its group. Returns NULL if it has set an error. */
+static json_t *read_group(struct pool *pool)
+{
+	json_t *rows = lvm_report(pool, "lv", join(word_list(lv_fields), ","));
+	json_t *group = kept(json_array()), *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row) {
+		if (json_is(row, "vg_name", json_text(pool->config, "group")))
+			json_array_append(group, row);
+		if (is_thin_pool_of(pool, row))
+			pool->thin = row;
+	}
+	if (!pool->thin)
+		return rows ? kept(json_array()) : NULL;
+	/* LVM's commands take only the name of a group. */
+	json_array_foreach(group, i, row)
+		if (!json_is(row, "vg_uuid", json_text(pool->thin, "vg_uuid")))
+			pool->error = textf("the disks of the pool have two volume groups named %s. See 'pvs -o +vg_uuid'",
+					    json_text(row, "vg_name"));
+	return pool->error ? NULL : group;
+}
+
 /* Asks LVM about the pool that @pool->config names. Returns false if it has set an error. */
 bool pool_read(struct pool *pool)
 {
@@ -93,21 +118,15 @@ bool pool_read(struct pool *pool)
 	*pool = (struct pool){ .config = pool->config, .copies = kept(json_array()) };
 	pool->snapshots = kept(json_array());
 	pool->lvs = kept(json_array());
-	rows = lvm_report(pool, "lv", join(word_list(lv_fields), ","));
-	json_array_foreach(rows, i, row) {
-		if (!json_is(row, "vg_name", json_text(pool->config, "group")))
-			continue;
-		if (json_is(row, "lv_name", thin) && json_is(row, "segtype", "thin-pool"))
-			pool->thin = row;
+	rows = read_group(pool);
+	pool_find_repair(pool, rows);
+	json_array_foreach(rows, i, row)
 		if (json_is(row, "pool_lv", thin))
 			add_lv(pool, row);
-	}
 	mark_origins(pool);
-	/* The id stays the same after a reinstall. POOL_FILE has it while a disk is dead. */
+	/* POOL_FILE has the id while a disk is dead. */
 	if (pool->thin)
-		json_object_set_new(pool->config, "id",
-				    json_sprintf(POOL_ID_PREFIX "%.11s",
-						 json_text(pool->thin, "lv_uuid")));
+		json_object_set_new(pool->config, "id", json_string(pool_id(pool->thin)));
 	if (lvm_number(pool->thin, "vg_missing_pv_count") && pool_owns_group(pool) &&
 	    !json_is(pool->thin, "lv_health_status", "partial"))
 		pool->error = textf("the pool %s lacks a disk that has none of its data. %s",

@@ -55,5 +55,7 @@ int pool_open(struct pool *pool)
 {
 	if (pool_lock())
 		return EXIT_REFUSED;
-	return pool_load(pool) ? 0 : refuse("%s", pool->error);
+	if (!pool_load(pool))
+		return refuse("%s", pool->error);
+	return pool->repaired && pool_note_repair(pool);
 }

@@ -18,7 +18,8 @@ static const char *lv_of(const struct pool *pool, const json_t *snapshot)
 
 static int activate(const struct pool *pool, const json_t *snapshot)
 {
-	return lvm(pool, WORDS("lvchange", "-ay", "-K", lv_of(pool, snapshot)));
+	return check_no_holes(snapshot) ||
+	       lvm(pool, WORDS("lvchange", "-ay", "-K", lv_of(pool, snapshot)));
 }
 
 static int deactivate(const struct pool *pool, const json_t *snapshot)
@@ -110,6 +111,8 @@ const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *t
 	name = name_snapshot(tags);
 	if (json_find(pool->snapshots, "name", name))
 		return name;
+	if (check_no_holes(copy))
+		return NULL;
 	if (pool->thin && reserve_room(pool, copy, tags))
 		return NULL;
 	if (is_auto(tags, copy) && auto_snapshot_of(pool->snapshots, copy) &&
@@ -350,7 +353,7 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_object_set_new(tags, "family", json_string(family_of(snapshot)));
 	json_object_set(tags, "data_shards", json_object_get(snapshot, "data_shards"));
 	json_array_extend(command, tag_options(NULL, tags));
-	return remove_unfinished(pool, request.name) ||
+	return check_no_holes(snapshot) || remove_unfinished(pool, request.name) ||
 	       check_promise(pool_json(pool), "this machine", size) ||
 	       provide_room(pool, pool_json(pool), size) ||
 	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||

@@ -30,6 +30,8 @@ static int describe(void *arg)
 	if (pool_load(&pool)) {
 		json = pool_json(&pool);
 		json_object_set_new(json, "lacks_address", json_boolean(lacks_address(&pool)));
+		if (!json_flag(json, "active") && *pool_refusal())
+			json_object_set_new(json, "refusal", text_json(pool_refusal()));
 		json_object_set(json, "copies", pool.copies);
 		json_object_set(json, "snapshots", pool.snapshots);
 	} else {

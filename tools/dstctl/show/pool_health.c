@@ -33,6 +33,11 @@ static bool add_fault(const json_t *pool, json_t *problems)
 					"its metadata is full, so writes that need more space fail",
 					"Add a blank disk, and then resume the failed nodes"),
 			    ADD_DISK);
+	else if (*json_text(pool, "refusal"))
+		add_command(add_problem(problems, "pool-inactive",
+					"LVM refuses to start it (%.400s). If LVM asks for a repair, the pool's metadata is damaged. 'lvconvert --repair %s' may save a part of its data. If that fails, see \"Replace a lost pool\" in howto-machines.md. To try the start again",
+					json_text(pool, "refusal"), json_text(pool, "name")),
+			    "dstctl config restore");
 	else if (!json_flag(pool, "active"))
 		add_command(add_problem(problems, "pool-inactive", "it is not active. %s",
 					config_is_foreign() ?

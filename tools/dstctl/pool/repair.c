@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Starts the thin pool, and notices that LVM has refused it, or has repaired its metadata.
+ *
+ * "lvconvert --repair" drops the mappings that it can't read. Their chunks then read as zeroes,
+ * while the superblock of the copy still says that it is in sync. So each copy and snapshot from
+ * before a repair gets the tag holes=maybe, and is not used until a person has changed that.
+ *
+ * A repair turns the group's spare into the metadata LV, under the old name and UUID. So a tag of
+ * the thin pool remembers when both were made.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include "pool/pool.h"
+
+#define TIMES_TAG	"dst.metadata="	/* with TIME-OF-METADATA+TIME-OF-SPARE */
+#define REFUSAL_FILE	"refusal"	/* a lock file with LVM's last error, until the next boot */
+
+static const char *stored_tag(const struct pool *pool)
+{
+	return word_at(split(strstr(json_text(pool->thin, "lv_tags"), TIMES_TAG), ","), 0);
+}
+
+/* Returns true for the LV in which a repair has left the old metadata of the thin pool. */
+bool is_old_metadata(const struct pool *pool, const json_t *row)
+{
+	unsigned int number;
+
+	return sscanf(json_text(row, "lv_name"), textf("%s_meta%%u", json_text(pool->config, "thin")),
+		      &number) == 1;
+}
+
+/* Sets @pool->times_tag and @pool->repaired from the @rows of its group, for pool_read(). */
+void pool_find_repair(struct pool *pool, const json_t *rows)
+{
+	const char *name = textf("[%s_tmeta]", json_text(pool->config, "thin"));
+	uintmax_t made = lvm_number(json_find(rows, "lv_name", name), "lv_time"), spare = 0;
+	uintmax_t old_made, old_spare;
+	bool has_old = false, alone = true;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row) {
+		if (strstr(json_text(row, "lv_name"), "_pmspare]"))
+			spare = lvm_number(row, "lv_time");
+		has_old |= is_old_metadata(pool, row);
+		alone &= row == pool->thin || !strstr(json_text(row, "segtype"), "-pool");
+	}
+	pool->times_tag = textf(TIMES_TAG "%ju+%ju", made, spare);
+	if (sscanf(stored_tag(pool) ?: "", TIMES_TAG "%ju+%ju", &old_made, &old_spare) != 2)
+		return;
+	/* If both are from one second, only the spare shows it. All pools of a group share that. */
+	pool->repaired = made != old_made ||
+			 (made == old_spare && spare != old_spare && (alone || has_old));
+}
+
+static int set_times_tag(const struct pool *pool, const char *tag)
+{
+	json_t *command = WORDS("lvchange", pool_name(pool));
+	const char *stored = stored_tag(pool) ?: "";
+
+	if (*stored)
+		json_array_extend(command, WORDS("--deltag", stored));
+	if (*tag)
+		json_array_extend(command, WORDS("--addtag", tag));
+	return strcmp(stored, tag) && lvm(pool, command);
+}
+
+/* Stores the tags that pool_read() has given to the LVs after a repair. Then notes the times. */
+int pool_note_repair(struct pool *pool)
+{
+	json_t *command = WORDS("lvchange", "--deltag", "dst.holes=no", "--addtag",
+				"dst.holes=maybe"), *lvs = kept(json_array()), *lv;
+	size_t i;
+
+	json_array_extend(lvs, pool->copies);
+	json_array_extend(lvs, pool->snapshots);
+	json_array_foreach(lvs, i, lv)
+		json_array_extend(command, WORDS(pool_lv(pool, json_text(lv, "name"))));
+	if ((pool->repaired && i && lvm(pool, command)) || set_times_tag(pool, pool->times_tag))
+		return EXIT_REFUSED;
+	pool->repaired = false;
+	return 0;
+}
+
+/* Lets the next repair go unnoticed, because it only copies metadata that LVM has checked. */
+int pool_expect_repair(const struct pool *pool)
+{
+	struct pool now = { .config = pool->config };
+
+	return pool_read(&now) ? set_times_tag(&now, "") : refuse("%s", now.error);
+}
+
+/* Refuses a copy or a snapshot that may have lost data in a repair. */
+int check_no_holes(const json_t *lv)
+{
+	const char *name = json_text(lv, "name");
+
+	if (!may_have_holes(lv))
+		return 0;
+	return refuse_with(ESTALE,
+			   "%s may have lost data when LVM repaired the pool. 'dstctl copy remove %s --accept-data-loss' DESTROYS it. If no other machine has its data, 'dstctl copy set %s --tag holes=no' accepts the loss",
+			   name, name, name);
+}
+
+/* Activates the thin pool. If LVM refuses, pool_refusal() has the reason. */
+int pool_activate(const struct pool *pool)
+{
+	struct program program;
+	const char *text;
+	int status, fd;
+
+	/* LVM must not resume a pvmove that no dstctl supervises. */
+	status = lvm_run(pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(pool)), &program);
+	text = program.status ? program_error(&program) : "";
+	fd = lock_file(REFUSAL_FILE, true);
+	if (pwrite(fd, text, strlen(text) + 1, 0) < 0 && *text)
+		warn("warning: can't keep this error for the status");
+	close(fd);
+	return status;
+}
+
+/* Returns why LVM has refused the last start of the pool, or "". */
+const char *pool_refusal(void)
+{
+	int fd = lock_file(REFUSAL_FILE, true);
+	char text[1024] = "";
+	bool known = pread(fd, text, sizeof(text) - 1, 0) > 0;
+
+	close(fd);
+	return known ? textf("%s", text) : "";
+}
