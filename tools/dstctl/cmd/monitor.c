@@ -267,6 +267,9 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 		add_node_alerts(monitor, volume, state, alerts);
 	if (json_flag(volume, "module_missing") && health_of(volume) != DOWN)
 		add_alert(alerts, before, "module-missing", "", monitor->delay_ms);
+	if (json_find(json_object_get(volume, "problems"), "code", "config-broken") &&
+	    health_of(volume) != DOWN)
+		add_alert(alerts, before, "config-broken", "", monitor->delay_ms);
 	if (json_flag(volume, "policy_missing"))
 		add_alert(alerts, before, "policy-missing", "", monitor->delay_ms);
 	/* The progress is part of the alert's name, so any progress restarts the delay. */

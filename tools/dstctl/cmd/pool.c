@@ -49,6 +49,14 @@ static int take_thin_pool(const char *name, struct pool *pool)
 	return repeated ? 0 : check_chunks(pool);
 }
 
+static bool has_unparsable_file(void)
+{
+	struct file_error error;
+
+	kept(read_json(POOL_FILE, &error));
+	return must_keep(&error);
+}
+
 /* If the command is repeated, it completes the pool, and applies the new settings. */
 int pool_create(struct context *ctx)
 {
@@ -63,7 +71,7 @@ int pool_create(struct context *ctx)
 	if (!pool_load(&pool) && pool.config)
 		return refuse("%s%s", pool.error, pool_check_config(&pool) ? "" :
 			      ". If it is lost, run 'dstctl pool remove' first");
-	if (!pool.config && path_exists(POOL_FILE))
+	if (has_unparsable_file())
 		return refuse("%s", pool.error);
 	if (!pool.config)
 		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));

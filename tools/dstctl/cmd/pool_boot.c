@@ -109,7 +109,7 @@ int restore_pool(json_t *config)
 	if (!pool_load(&pool))
 		return refuse("%s", pool.error);
 	/* Store changed device names of the disks, or each status would search all devices. */
-	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
+	if (!json_equal(pool.config, kept(load_json(POOL_FILE))))
 		write_json(pool.config, POOL_FILE);
 	lvm_register_disks(&pool);
 	status = pool_note_repair(&pool);

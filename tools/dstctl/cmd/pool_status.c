@@ -241,7 +241,7 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
  */
 static void check_notes(json_t *pool)
 {
-	json_t *file = json_load_file(CLUSTER_FILE, 0, NULL), *note;
+	json_t *file = load_json(CLUSTER_FILE), *note;
 	const char *id;
 
 	json_object_foreach(json_object_get(file, "notes"), id, note) {

@@ -241,7 +241,7 @@ json_t *pool_json(const struct pool *pool)
 /* Returns true if @path is that of a copy in the pool. This runs no LVM, and keeps no memory. */
 bool is_pool_device(const char *path)
 {
-	json_t *config = json_load_file(POOL_FILE, 0, NULL);
+	json_t *config = load_json(POOL_FILE);
 	const char *dash = strrchr(path, '-');
 	char start[PATH_MAX];
 

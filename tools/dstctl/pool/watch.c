@@ -42,7 +42,7 @@ static int describe(void *arg)
 
 static json_t *configured_name(void)
 {
-	json_t *config = json_load_file(POOL_FILE, 0, NULL), *name;
+	json_t *config = load_json(POOL_FILE), *name;
 
 	if (!config)
 		return json_string(POOL_FILE);
@@ -54,7 +54,7 @@ static json_t *configured_name(void)
 /* LVM is slow with many LVs. Its backup tells the size of their list without the pool's disks. */
 static int64_t timeout_ms(void)
 {
-	json_t *config = json_load_file(POOL_FILE, 0, NULL);
+	json_t *config = load_json(POOL_FILE);
 	char path[PATH_MAX];
 	struct stat st;
 
