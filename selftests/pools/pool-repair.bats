@@ -9,7 +9,7 @@ load ../lib/machines
 load ../lib/pools
 
 export BATS_TEST_TIMEOUT=400 DM_DISABLE_UDEV=1
-warning_allow 'may have lost data when LVM repaired the pool'
+warning_allow 'may have lost data in a repair'
 
 # problem MACHINE CODE: prints this problem of the status
 problem() { { on "$1" status --json || :; } | jq -e --arg code "$2" 'first(.[].problems[] | select(.code == $code))'; }

@@ -39,7 +39,7 @@ static int take_thin_pool(const char *name, struct pool *pool)
 		return refuse_with(EEXIST, "this machine has the pool %s already", pool_name(pool));
 	json_object_set(pool->config, "group", json_array_get(parts, 0));
 	json_object_set(pool->config, "thin", json_array_get(parts, 1));
-	pool->error = textf("'%s' is neither a disk, nor GROUP/NAME of a thin pool that 'lvs' lists",
+	pool->error = textf("'%s' is neither a disk, nor a thin pool GROUP/NAME that 'lvs' lists",
 			    name);
 	if (json_array_size(parts) != 2 || !lvm_find_disks(pool))
 		return refuse("%s", pool->error);

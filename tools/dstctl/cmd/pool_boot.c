@@ -57,7 +57,7 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	if (!json_is(copy, "owner", HOST_OWNER))
 		return 0;
 	if (may_have_holes(copy)) {
-		warn("warning: the copy %s may have lost data when LVM repaired the pool, and stays off. See 'dstctl status'",
+		warn("warning: the copy %s may have lost data in a repair. See 'dstctl status'",
 		     name);
 		return 0;
 	}

@@ -11,6 +11,8 @@
 
 #define NO_VOLUMES \
 	"devices/global_filter=[\"r|^/dev/dst[0-9]|\",\"r|dst[+]|\",\"r|/dst-opaque/|\"]"
+#define AMBIGUOUS \
+	"two volume groups have a thin pool %s. See 'pvs -o +vg_uuid', and hide the wrong disk with global_filter in lvm.conf"
 
 /* Returns the id of the pool in a row of LVM. It stays the same after a reinstall. */
 const char *pool_id(const json_t *thin)
@@ -61,8 +63,7 @@ static bool search(struct pool *pool, bool hidden_too)
 		if (!is_thin_pool_of(pool, row) || (group && json_is(row, "vg_uuid", group)))
 			continue;
 		if (group) {
-			pool->error = textf("two volume groups have a thin pool %s. See 'pvs -o +vg_uuid', and hide the wrong disk with global_filter in lvm.conf",
-					    pool_name(pool));
+			pool->error = textf(AMBIGUOUS, pool_name(pool));
 			return false;
 		}
 		group = json_text(row, "vg_uuid");

@@ -103,7 +103,7 @@ static json_t *read_group(struct pool *pool)
 	/* LVM's commands take only the name of a group. */
 	json_array_foreach(group, i, row)
 		if (!json_is(row, "vg_uuid", json_text(pool->thin, "vg_uuid")))
-			pool->error = textf("the disks of the pool have two volume groups named %s. See 'pvs -o +vg_uuid'",
+			pool->error = textf("the pool's disks have two groups named %s. See 'pvs'",
 					    json_text(row, "vg_name"));
 	return pool->error ? NULL : group;
 }

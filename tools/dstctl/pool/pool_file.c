@@ -6,6 +6,11 @@
 
 #include "pool/pool.h"
 
+#define FILE_IS_EMPTY \
+	"%s. Repeat 'dstctl pool create' with all disks and options of the pool. That keeps its data"
+#define FILE_IS_DAMAGED \
+	"%s. Correct the file. Or move it away, and repeat 'dstctl pool create' with all disks and options of the pool. That keeps its data"
+
 /* Returns NULL, or what is wrong with the fields of POOL_FILE. The pool itself may be intact. */
 const char *pool_check_config(const struct pool *pool)
 {
@@ -34,11 +39,9 @@ bool pool_load(struct pool *pool)
 	if (error.fault == FILE_MISSING)
 		pool->error = "there is no pool. 'dstctl pool create' makes one";
 	else if (error.fault == FILE_EMPTY)
-		pool->error = textf("%s. Repeat 'dstctl pool create' with all disks and options of the pool. That keeps its data",
-				    error.text);
+		pool->error = textf(FILE_IS_EMPTY, error.text);
 	else if (error.fault == FILE_DAMAGED)
-		pool->error = textf("%s. Correct the file. Or move it away, and repeat 'dstctl pool create' with all disks and options of the pool. That keeps its data",
-				    error.text);
+		pool->error = textf(FILE_IS_DAMAGED, error.text);
 	else if (error.fault)
 		pool->error = textf("%s", error.text);
 	else if (pool_check_config(pool))

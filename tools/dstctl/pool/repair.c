@@ -25,10 +25,10 @@ static const char *stored_tag(const struct pool *pool)
 /* Returns true for the LV in which a repair has left the old metadata of the thin pool. */
 bool is_old_metadata(const struct pool *pool, const json_t *row)
 {
+	const char *format = textf("%s_meta%%u", json_text(pool->config, "thin"));
 	unsigned int number;
 
-	return sscanf(json_text(row, "lv_name"), textf("%s_meta%%u", json_text(pool->config, "thin")),
-		      &number) == 1;
+	return sscanf(json_text(row, "lv_name"), format, &number) == 1;
 }
 
 /* Sets @pool->times_tag and @pool->repaired from the @rows of its group, for pool_read(). */
