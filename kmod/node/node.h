@@ -14,12 +14,12 @@
 #include "format/superblock.h"
 #include "lib/meter.h"
 #include "lib/zeroes.h"
+#include "node/check.h"
 #include "node/condition.h"
 #include "node/events.h"
 #include "node/life.h"
 #include "node/set.h"
 #include "node/space.h"
-#include "node/super_check.h"
 #include "node/write_behind.h"
 #include "node/unanswered.h"
 #include "policy/assess.h"
@@ -697,6 +697,11 @@ int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *questio
 void dstb_heartbeat_init(struct dstb_node *node);
 void dstb_heartbeat_all(struct dstb_node_set *set);
 void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
+
+/* super_check.c */
+bool dstb_super_check_init(struct dstb_node *node);
+void dstb_super_check_begin(struct dstb_node *node);
+void dstb_super_check_wait(struct dstb_node *node);
 
 /* state.c */
 const char *dstb_node_state_name(u32 state);

@@ -165,9 +165,11 @@ static void advise_rejected(json_t *problem, const struct dst_volume_info *volum
 
 static void advise_acceptance(json_t *problem, const struct dst_node_info *node)
 {
-	add_advice(problem, "No other node has its data, and only the running volume knows where that is. DO NOT STOP THE VOLUME");
+	add_advice(problem,
+		   "No other node has its data, and only the running volume knows where that is. DO NOT STOP THE VOLUME");
 	add_advice(problem, "End the program that has written to the disk");
-	add_advice(problem, "Then go on with what the disk has, and check the file system. ANY FILE MAY BE DAMAGED");
+	add_advice(problem,
+		   "Then go on with what the disk has, and check the file system. ANY FILE MAY BE DAMAGED");
 	add_command(problem, "dstctl volume clear %s --accept-data-loss", node->volume);
 }
 

@@ -151,7 +151,7 @@ static void add_data_problems(json_t *volume)
 					    size_text(unreadable, size)), volume);
 	if (!mismatched && !unreadable && is_troubled(volume))
 		send_to_primary(add_problem(problems, "primary-troubled",
-					    "the primary reports a problem with the data, or with several disks"),
+					    "the primary reports a problem with the data or disks"),
 				volume);
 }
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Notices that another program has overwritten the disk of a node: see super_check.c.
+ * What a node keeps for super_check.c, which notices that its disk was overwritten.
  */
-#ifndef _DSTB_SUPER_CHECK_H
-#define _DSTB_SUPER_CHECK_H
+#ifndef _DSTB_NODE_CHECK_H
+#define _DSTB_NODE_CHECK_H
 
 #include <linux/workqueue.h>
 
@@ -50,8 +50,4 @@ struct dstb_super_check {
 	struct dstb_check_io ios[DST_DISK_COPIES + 1];
 };
 
-bool dstb_super_check_init(struct dstb_node *node);
-void dstb_super_check_begin(struct dstb_node *node);
-void dstb_super_check_wait(struct dstb_node *node);
-
-#endif /* _DSTB_SUPER_CHECK_H */
+#endif /* _DSTB_NODE_CHECK_H */
