@@ -78,13 +78,11 @@ static int sync_folder(const char *path)
 }
 
 /* On overlayfs, check_cache() sees no error, because the pages belong to the file below. */
-static void warn_of_overlay(int fd, const char *path)
+static bool is_on_overlay(int fd)
 {
 	struct statfs fs;
 
-	if (!fstatfs(fd, &fs) && fs.f_type == OVERLAYFS_SUPER_MAGIC)
-		say("warning: %s is on overlayfs, which reports write errors late. %s", path,
-		    "In a container, put it into a volume");
+	return !fstatfs(fd, &fs) && fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
 /* Any user who can read the file could take its lock, and so block the next start. */
@@ -115,8 +113,10 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 		return open_failed(config, errno, error);
 	if (store->is_block || config->read_only)
 		return true;
+	if (!*config->nbd && is_on_overlay(fd))
+		return fail(error, "%s is on overlayfs, which can return old data after a write error. Move it to another file system: in a container, to a mounted volume",
+			    config->path);
 	close_to_others(fd, st, config->path);
-	warn_of_overlay(fd, config->path);
 	/* A file that exists keeps its size. An empty one is from a start that was killed. */
 	if (config->create && !st->st_size) {
 		if (ftruncate(fd, (off_t)config->create) || fsync(fd))
