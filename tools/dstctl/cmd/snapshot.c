@@ -54,6 +54,8 @@ static void add_row(struct table *table, const json_t *snapshot)
 
 	if (!json_is(json, "state", "ready"))
 		json_array_extend(notes, WORDS("incomplete"));
+	else if (is_of_earlier_volume(&cluster, snapshot))
+		json_array_extend(notes, WORDS("of an earlier volume: give its ID"));
 	else if (!json_flag(json, "origin"))
 		json_array_extend(notes, WORDS("its volume was deleted or moved"));
 	if (*open_on)
@@ -152,13 +154,12 @@ int snapshot_delete(struct context *ctx)
 int snapshot_rename(struct context *ctx)
 {
 	const char *name = ctx->args[2];
-	const json_t *snapshot = check_snapshot_name(name) ? NULL : reach_one(ctx), *others;
+	const json_t *snapshot = check_snapshot_name(name) ? NULL : reach_one(ctx);
 	json_t *note;
 
 	if (!snapshot || check_owner(snapshot))
 		return EXIT_REFUSED;
-	others = snapshots_called(&cluster, name, "ready");
-	if (json_array_size(others) > !!json_find(others, "id", json_text(snapshot, "id")))
+	if (name_is_taken(&cluster, snapshot, name))
 		return refuse_with(EEXIST, "snapshot %s@%s exists. Choose another name",
 				   ctx->args[0], name);
 	note = snapshot_note(&cluster, NOTE_RENAME_SNAPSHOT, snapshot);

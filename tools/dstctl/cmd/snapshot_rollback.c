@@ -195,6 +195,11 @@ static int choose_source(struct rollback *r)
 	r->snapshot = find_snapshot(&vol->cluster, vol->name, vol->ctx->args[1]);
 	if (!r->snapshot)
 		return EXIT_REFUSED;
+	if (is_of_earlier_volume(&vol->cluster, r->snapshot) &&
+	    !option(vol->ctx, "accept-data-loss") &&
+	    !(r->mark && json_is(r->snapshot, "id", textf("%08x", (uint32_t)r->mark))))
+		return refuse("snapshot %s is of an earlier volume %s. 'dstctl volume clone' starts it under another name. --accept-data-loss REPLACES the data of the present volume with it",
+			      json_text(r->snapshot, "id"), vol->name);
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		holders += !!ready_on(m, r->snapshot);
 	if (holders >= lvm_number(r->snapshot, "data_shards"))
@@ -286,8 +291,6 @@ static int report(const struct rollback *r, const char *saved)
 	uint64_t then = lvm_number(r->snapshot, "volume_size");
 	const char *name = r->vol->name, *snapshot = json_text(r->snapshot, "snapshot");
 
-	if (!json_is(r->snapshot, "uuid", r->vol->uuid))
-		warn("warning: %s@%s is from an earlier volume with this name", name, snapshot);
 	if (r->vol->ctx->json)
 		return print_json(json_pack("{s:s, s:s, s:s?, s:o, s:o}", "volume", name,
 					    "snapshot", snapshot, "before", saved,

@@ -3,7 +3,8 @@
  * Finds the snapshots of a volume on all its machines. The LVs of one snapshot have the same id,
  * and the same name in their pools. Here any one of them stands for the whole snapshot.
  *
- * Snapshots are found by the name of their volume, so also those of a deleted one.
+ * Snapshots are found by the name of their volume, so also those of a deleted one. Once a new volume
+ * has that name, only their ids select them.
  */
 #include <errno.h>
 #include <string.h>
@@ -100,28 +101,91 @@ json_t *all_snapshots(struct cluster *cluster)
 	return all;
 }
 
-/* Returns the snapshots in a @state that have @word as their id, or as their name on a machine. */
-json_t *snapshots_called(struct cluster *cluster, const char *word, const char *state)
+/* Returns the uuid of the volume that has the name now, or NULL. The first copy counts. */
+static const char *present_uuid(struct cluster *cluster)
+{
+	const struct machine *m;
+	const json_t *copy;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		copy = json_array_get(json_object_get(m->view, "copies"), 0);
+		if (copy)
+			return json_text(copy, "uuid");
+	}
+	return NULL;
+}
+
+/* The tag "clone" of a copy begins with the id of its source. */
+static bool is_clone_source(struct cluster *cluster, const json_t *snapshot, const char *uuid)
+{
+	const char *id = textf("%s:", json_text(snapshot, "id"));
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (!strncmp(json_text(machine_copy(m, uuid), "clone"), id, strlen(id)))
+			return true;
+	return false;
+}
+
+/*
+ * Returns true if another volume has got the name since the snapshot was taken. A clone that has
+ * taken the place of its origin goes on from its source, so that snapshot counts as its own.
+ */
+bool is_of_earlier_volume(struct cluster *cluster, const json_t *snapshot)
+{
+	const char *uuid = present_uuid(cluster);
+
+	return uuid && !json_is(snapshot, "uuid", uuid) && !is_clone_source(cluster, snapshot, uuid);
+}
+
+static bool has_name(struct cluster *cluster, const json_t *snapshot, const char *name)
+{
+	const struct machine *m;
+
+	for (m = cluster->all; *name && m < cluster_end(cluster); m++)
+		if (json_is(snapshot_on(m, snapshot), "snapshot", name))
+			return true;
+	return false;
+}
+
+static json_t *select_snapshots(struct cluster *cluster, const char *word, const char *state,
+				bool earlier)
 {
 	json_t *all = all_snapshots(cluster), *found = kept(json_array()), *snapshot;
-	const struct machine *m;
-	bool called;
 	size_t i;
 
-	json_array_foreach(all, i, snapshot) {
-		called = json_is(snapshot, "id", word);
-		for (m = cluster->all; *word && m < cluster_end(cluster); m++)
-			called |= json_is(snapshot_on(m, snapshot), "snapshot", word);
-		if (called && json_is(snapshot, "state", state))
+	json_array_foreach(all, i, snapshot)
+		if (json_is(snapshot, "state", state) &&
+		    (json_is(snapshot, "id", word) ||
+		     (has_name(cluster, snapshot, word) &&
+		      is_of_earlier_volume(cluster, snapshot) == earlier)))
 			json_array_append(found, snapshot);
-	}
 	return found;
+}
+
+/*
+ * Returns the snapshots in a @state that have @word as their id, or as their name on a machine. A
+ * name selects none of an earlier volume.
+ */
+json_t *snapshots_called(struct cluster *cluster, const char *word, const char *state)
+{
+	return select_snapshots(cluster, word, state, false);
+}
+
+/* Returns true if a snapshot can't get @name, because another one of its volume has it. */
+bool name_is_taken(struct cluster *cluster, const json_t *snapshot, const char *name)
+{
+	const json_t *others = select_snapshots(cluster, name, "ready",
+						is_of_earlier_volume(cluster, snapshot));
+
+	return json_array_size(others) > !!json_find(others, "id", json_text(snapshot, "id"));
 }
 
 /* Returns the ready snapshot with this name or id, or NULL after an error. */
 const json_t *find_snapshot(struct cluster *cluster, const char *volume, const char *word)
 {
 	const json_t *found = snapshots_called(cluster, word, "ready");
+	const json_t *earlier = json_array_get(select_snapshots(cluster, word, "ready", true), 0);
 	const char *list = textf("'dstctl snapshot list %s'", volume);
 	const struct machine *m = cluster->all + 1;
 
@@ -137,6 +201,9 @@ const json_t *find_snapshot(struct cluster *cluster, const char *volume, const c
 	else if (m < cluster_end(cluster))
 		refuse_with(ENOENT, "found no snapshot %s@%s, but %s", volume, word,
 			    why_unusable(m));
+	else if (earlier)
+		refuse_with(ENOENT, "there is no snapshot %s@%s. An earlier volume with this name had one: its ID is %s. See %s",
+			    volume, word, json_text(earlier, "id"), list);
 	else if (cluster->nr > 1 || !check_usable(cluster->all))
 		refuse_with(ENOENT, "there is no snapshot %s@%s. See %s", volume, word, list);
 	return NULL;

@@ -53,6 +53,8 @@ const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot)
 const json_t *ready_on(const struct machine *machine, const json_t *snapshot);
 json_t *all_snapshots(struct cluster *cluster);
 json_t *snapshots_called(struct cluster *cluster, const char *word, const char *state);
+bool is_of_earlier_volume(struct cluster *cluster, const json_t *snapshot);
+bool name_is_taken(struct cluster *cluster, const json_t *snapshot, const char *name);
 const json_t *find_snapshot(struct cluster *cluster, const char *volume, const char *word);
 json_t *absent_holders(struct cluster *cluster, const json_t *snapshot);
 const char *snapshot_time(const json_t *snapshot);
