@@ -183,7 +183,7 @@ load ../lib/members
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said"
 	volume_is v state active
 	stop v
-	dstctl node wipe /dev/a
+	dstctl node wipe /dev/a --accept-data-loss
 	again v --scan
 }
 
@@ -196,7 +196,7 @@ load ../lib/members
 	stop v
 	for at in 4096 61440 69632 131072 983040; do raw=1 spoil /dev/a $at 4096; done
 	dd if=/dev/a of="$before" bs=1M iflag=direct status=none
-	dstctl node wipe /dev/a
+	dstctl node wipe /dev/a --accept-data-loss
 	refused "is not a node" dstctl node probe /dev/a
 	for at in 0 65536; do
 		not cmp -s -i $at -n 4096 "$before" /dev/a

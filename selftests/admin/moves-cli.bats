@@ -239,9 +239,9 @@ slow_target() {
 	volume v --policy mirror /dev/a /dev/b
 	filled 4
 	in_sync v
-	refused "--shrink DESTROYS ALL DATA beyond 4M" dstctl volume resize v --size 4M
+	refused "For 4M, first shrink its file system, and then add --shrink" dstctl volume resize v --size 4M
 	volume_is v size $((16 << 20))
-	equal shrunk "$(dstctl volume resize v --size 4M --shrink)" "v: 4M"
+	equal shrunk "$(dstctl volume resize v --size 4M --shrink --accept-data-loss)" "v: 4M"
 	dstctl volume resize v --size 6M --json | jq -e '.size == 6291456'
 	refused "" dstctl volume resize v --size 17M
 	equal size "$(blockdev --getsize64 /dev/dst/v)" $((6 << 20))
@@ -347,7 +347,7 @@ slow_target() {
 	status_says "free room: too little for the data of the missing nodes"
 	dstctl node resume v 2
 	in_sync v
-	dstctl volume resize v --size 4M --shrink
+	dstctl volume resize v --size 4M --shrink --accept-data-loss
 	dstctl node suspend v 2
 	status_says "free room: enough for the data of the missing nodes"
 }

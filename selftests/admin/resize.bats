@@ -194,7 +194,7 @@ crashed() {
 	policies mirror
 	volume v --policy mirror --size 32G "$(disk a 34000)" "$(disk b 34000)"
 	write_within 5 32000
-	dstctl volume resize v --size 1G --shrink
+	dstctl volume resize v --size 1G --shrink --accept-data-loss
 	stop v
 	again v /dev/a /dev/b
 	works 0
@@ -220,7 +220,7 @@ crashed() {
 	quiet v
 	dstctl node suspend v 1
 	put "$new" /dev/dst/v 15
-	dstctl volume resize v --size 12800k --shrink --fit-disks
+	dstctl volume resize v --size 12800k --shrink --accept-data-loss --fit-disks
 	room_for 39200 a
 	dstctl volume resize v --size 39000M --fit-disks
 	put "$new" /dev/dst/v 38999

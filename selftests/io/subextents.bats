@@ -265,7 +265,7 @@ hangs_in_first_write() {
 	put "$old" /dev/dst/v
 	put "$old" /dev/dst/v 40
 	quiet v
-	dstctl volume resize v --size 3M --shrink
+	dstctl volume resize v --size 3M --shrink --accept-data-loss
 	dstctl volume resize v --size 128M
 	cmp -n 3M /dev/dst/v "$old"
 	zeroes /dev/dst/v 3M 61M

@@ -81,7 +81,7 @@ full_mirror() {
 
 @test "a rebalance and a shrink discard the free slots, and no others" {
 	full_mirror
-	dstctl volume resize v --size 6M --shrink
+	dstctl volume resize v --size 6M --shrink --accept-data-loss
 	retry 5 takes a 6
 	head -c 2M "$new" > "$BATS_TEST_TMPDIR/junk"
 	put "$BATS_TEST_TMPDIR/junk" "$b" 6

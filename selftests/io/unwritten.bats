@@ -246,7 +246,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 		put "$old" /dev/dst/v
 		in_sync v
 		quiet v
-		dstctl volume resize v --size 2660k --shrink
+		dstctl volume resize v --size 2660k --shrink --accept-data-loss
 		dstctl volume resize v --size 8M
 		cmp -n 2660k /dev/dst/v "$old"
 		zeroes /dev/dst/v 2660k 5532k

@@ -188,7 +188,7 @@ lose() {
 	misses 4104 0 512
 	spoil_shard 4104 1 bad
 	restarts
-	dstctl volume resize v --size 2M --shrink
+	dstctl volume resize v --size 2M --shrink --accept-data-loss
 	dstctl volume resize v --size 4M
 	volume_is v lost 0
 	both 512

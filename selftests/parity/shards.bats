@@ -89,7 +89,7 @@ any_size() {
 @test "it shrinks by whole extents, and has zeroes where it grows again" {
 	coded 2 1 3
 	refused "multiple of 2 MiB. The next such size is 4 MiB" dstctl volume resize v --size 3M --shrink
-	dstctl volume resize v --size 2M --shrink
+	dstctl volume resize v --size 2M --shrink --accept-data-loss
 	dstctl volume resize v --size 4M
 	zeroes /dev/dst/v $((2 << 20)) $((2 << 20))
 	consistent

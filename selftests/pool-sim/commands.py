@@ -94,7 +94,8 @@ def clone(dice, volume):
     order = [first, *(m for m in working(dice.sample(machines, len(machines))) if m != first)]
     new, options = plan_volume(dice, order, list(snapshot.data),
                                [kind for kind in KINDS if "async" not in KINDS[kind][0]])
-    return Command(f"volume clone {snapshot} {new}{options}", lambda: add_volume(new),
+    return Command(f"volume clone {snapshot.volume}@{word_for(snapshot)} {new}{options}",
+                   lambda: add_volume(new),
                    order, needs=new.roles, tolerant=True, done=f"volume {new} exists")
 
 
@@ -119,7 +120,7 @@ def shrink(dice, volume):
     mib = len(volume.data)
     if mib <= 2 or volume.shared:
         return None
-    return resize(volume, dice.randrange(2, mib), " --shrink")
+    return resize(volume, dice.randrange(2, mib), " --shrink --accept-data-loss")
 
 
 def rename(_, volume):
@@ -143,6 +144,13 @@ def pick_snapshot(dice, volume):
                        (each.volume == volume or each.volume not in volumes)])
 
 
+def word_for(snapshot: Snapshot) -> str:
+    """Only its id selects the snapshot of a deleted volume whose name another volume has."""
+    if snapshot.volume not in volumes and snapshot.volume.name in map(str, volumes):
+        return snapshot.lv.rpartition("+")[2]
+    return snapshot.name
+
+
 def free_day(volume):
     taken = [each.name for each in snapshots if each.volume.name == volume.name]
     return next((day for day in DAYS if day not in taken), None)
@@ -151,7 +159,7 @@ def free_day(volume):
 def change_snapshot(snapshot, verb, more, effect):
     members = list(snapshot.volume.roles) if snapshot.volume in volumes else []
     both = [m for m in snapshot.holders if m in members]
-    return Command(f"snapshot {verb} {snapshot.volume} {snapshot.name}{more}", effect,
+    return Command(f"snapshot {verb} {snapshot.volume} {word_for(snapshot)}{more}", effect,
                    working(snapshot.holders) + members * bool(working(both)), needs=both,
                    tolerant=True, done="there is no snapshot")
 

@@ -42,7 +42,7 @@ random_at() { dd if=/dev/urandom of="$1" bs=1M seek="$2" count="$3" iflag=fullbl
 	random_at "$(device a)" 0 20
 	fill a
 	refused 'may have data beyond' on b copy shrink "$(copy_of b)" --size 12M
-	on a volume resize v --size 6M --shrink
+	on a volume resize v --size 6M --shrink --accept-data-loss
 	for m in a b; do
 		equal promised "$(pool_mib $m promised)" 8
 		(($(pool_mib $m used) < 8))
@@ -77,7 +77,7 @@ resize_without_b() {
 	random_at "$(device a)" 0 20
 	resize_without_b --size 62M
 	equal promised "$(pool_mib b promised)" 64
-	resize_without_b --size 6M --shrink
+	resize_without_b --size 6M --shrink --accept-data-loss
 	equal promised "$(pool_mib b promised)" 8
 	(($(pool_mib b used) < 8))
 	isolate a

@@ -58,7 +58,7 @@ step() {
 	# A diff that was killed has left this.
 	dmsetup message dst_b-pool-tpool 0 reserve_metadata_snap
 	step b
-	on a volume resize v --size 8300k --shrink
+	on a volume resize v --size 8300k --shrink --accept-data-loss
 	step a
 	equal "KiB after a shrink" "$copied" 0
 	on a volume resize v --size 24M

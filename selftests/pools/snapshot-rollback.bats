@@ -143,7 +143,7 @@ interrupted() {
 	is_closed a
 	on a snapshot rollback v one
 	equal data "$(sum a)" "$(cat "$BATS_TEST_TMPDIR/data" /dev/zero | head -c 8M | cksum)"
-	on a volume resize v --size 4M --shrink
+	on a volume resize v --size 4M --shrink --accept-data-loss
 	on a snapshot rollback v "$saved" --no-snapshot
 	equal data "$(sum a)" "$two"
 	equal snapshots "$(before a)" "$saved"

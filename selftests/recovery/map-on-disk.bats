@@ -160,7 +160,7 @@ first_write_in() {
 	for n in 0 1 2; do mib=3100 sim_disk $n; done
 	volume v --policy mirror /dev/sim{0,1} --witness /dev/sim2 --size 3G --max-size 4G
 	sim 1 save
-	dstctl volume resize v --size 8M --shrink
+	dstctl volume resize v --size 8M --shrink --accept-data-loss
 	stop v
 	sim 1 restore
 	sim 2 blank

@@ -123,7 +123,7 @@ one_pass() {
 one_policy_change() {
 	small mirror /dev/a dst://127.0.0.1/b && dstctl volume policy v linear --accept-data-loss --dry-run &&
 		dstctl volume policy v linear --accept-data-loss --wait && dstctl volume resize v --size 8M &&
-		refused "missing|room" dstctl volume policy v mirror && dstctl volume resize v --size 2M --shrink &&
+		refused "missing|room" dstctl volume policy v mirror && dstctl volume resize v --size 2M --shrink --accept-data-loss &&
 		dstctl volume policy v mirror --wait && stop v
 }
 

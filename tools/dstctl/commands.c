@@ -227,7 +227,9 @@ static const struct option_def volume_resize_options[] = {
 	{ .name = "local", .help = "do not resize its copies in pools" },
 	{ .name = "fit-disks",
 	  .help = "each disk needs room for just --size, even one that is away now" },
-	{ .name = "shrink", .help = "allow a smaller --size. ALL DATA BEYOND IT IS LOST" },
+	{ .name = "shrink", .help = "allow a smaller --size, if the contents fit into it" },
+	{ .name = "accept-data-loss",
+	  .help = "with --shrink: also if they may not fit. ALL DATA BEYOND --size IS LOST" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
 };
@@ -340,7 +342,7 @@ static const struct option_def node_clone_options[] = {
 
 static const struct option_def node_wipe_options[] = {
 	{ .name = "accept-data-loss",
-	  .help = "even a half-adopted disk, or one of a newer DST. ITS DATA IS LOST" },
+	  .help = "also if it may be the last copy of some data. THAT DATA IS LOST" },
 	{ 0 },
 };
 
@@ -464,7 +466,8 @@ static const struct option_def snapshot_rollback_options[] = {
 	{ .name = "no-snapshot", .help = "do not keep the present state. THAT STATE IS LOST" },
 	{ .name = "force", .help = "confirm that no absent machine has the volume open" },
 	{ .name = "abort", .help = "in place of SNAP: give an unfinished rollback up" },
-	{ .name = "accept-data-loss", .help = "with --abort: keep A MIX OF OLD AND NEW DATA" },
+	{ .name = "accept-data-loss",
+	  .help = "take an earlier volume's snapshot. With --abort: keep A MIX OF OLD AND NEW" },
 	{ .name = "on", .arg = "MACHINES", .help = look_help },
 	{ 0 },
 };

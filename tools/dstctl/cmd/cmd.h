@@ -93,6 +93,10 @@ void load_allowed_keys(const struct context *ctx);
 void add_keys_of_copies(struct context *ctx);
 int check_tls_options(const struct context *ctx, bool in_use);
 
+/* last_copy.c */
+struct dstb_super;
+int check_not_last_copy(const struct context *ctx, const char *path, struct dstb_super *super);
+
 /* module.c */
 #define MODULE_ENTRY	"module:dstblk"	/* its name among the volumes of the status */
 bool module_is_loaded(void);
@@ -143,6 +147,12 @@ int refuse_other_writer(const struct context *ctx);
 
 typedef int start_fn(struct context *ctx, const char *name, const struct dst_volume_spec *spec);
 int with_given_nodes(struct context *ctx, start_fn *start);
+
+/* volume_raw.c */
+int check_raw_is_no_node(const struct context *ctx, const char *name);
+
+/* volume_shrink.c */
+int check_contents_fit(const json_t *volume, uint64_t size);
 
 /* volume_wait.c */
 bool is_paused(const struct context *ctx, const char *name);

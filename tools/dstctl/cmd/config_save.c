@@ -14,7 +14,8 @@
 
 #include "cmd/pooled.h"
 
-#define BY_ID	"/dev/disk/by-id"
+/* The agent for Pacemaker has a file here for each volume that it runs: see ocf-volume.in. */
+#define MANAGED	"/run/dst-pacemaker/"
 
 struct collection {
 	const struct context *ctx;
@@ -135,14 +136,19 @@ static bool has_local_disk(const json_t *nodes)
 static int save_volume(const struct dst_volume_info *info, void *arg)
 {
 	json_t *params = json_object(), *nodes = json_array(), *json;
+	bool managed = path_exists(textf(MANAGED "%s", info->name));
 	struct collection *all = arg;
 	char uuid[37];
 	uint32_t i;
 	int err;
 
+	if (managed)
+		warn("note: volume %s is not saved, because Pacemaker decides where it runs",
+		     info->name);
 	err = dst_node__for_each(all->ctx->dst, info->name, save_node, nodes);
-	if (err || (!all->with_pooled && !has_local_disk(nodes) &&
-		    pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
+	if (err || managed ||
+	    (!all->with_pooled && !has_local_disk(nodes) &&
+	     pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
 		json_decref(params);
 		json_decref(nodes);
 		/* The volume was stopped after it was listed. */

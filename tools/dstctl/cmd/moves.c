@@ -229,6 +229,21 @@ static int refuse_resize(const struct context *ctx)
 	return refuse_with(ENOSPC, "%s%s%s", error, advice ? ". " : "", advice ?: "");
 }
 
+/* The module's reasons come first, because --accept-data-loss would not help against those. */
+static int check_shrink(const struct context *ctx, const struct dst_volume_resize_opts *opts)
+{
+	struct dst_volume_resize_opts trial = *opts;
+	int err;
+
+	trial.dry_run = true;
+	err = dst_volume__resize(ctx->dst, ctx->args[0], &trial);
+	/* Only the real resize gives up a node that is away. */
+	if (err && !(err == -EAGAIN && opts->fit_disks))
+		return refuse_resize(ctx);
+	return check_contents_fit(json_array_get(kept(running_status(ctx, ctx->args[0])), 0),
+				  opts->size);
+}
+
 int volume_resize(struct context *ctx)
 {
 	DST_OPTS(dst_plan, plan);
@@ -251,9 +266,11 @@ int volume_resize(struct context *ctx)
 		return refused(ctx);
 	/* A size such as "20" lacks its suffix. The module says so; --shrink is wrong advice. */
 	if (opts.size && !(opts.size % 512) && opts.size < before && !opts.shrink)
-		return refuse("volume %s has %s. Shrink its file system first. %s %s", name,
-			      size_text(before, now), "Then --shrink DESTROYS ALL DATA beyond",
-			      size_text(opts.size, size));
+		return refuse("volume %s has %s. For %s, first shrink its file system, and then add --shrink",
+			      name, size_text(before, now), size_text(opts.size, size));
+	if (opts.shrink && opts.size < before && !option(ctx, "accept-data-loss") &&
+	    check_shrink(ctx, &opts))
+		return EXIT_REFUSED;
 	if (dst_volume__resize(ctx->dst, name, &opts) ||
 	    (!opts.dry_run && dst_volume__for_each(ctx->dst, name, copy_size, &plan.size)))
 		return refuse_resize(ctx);

@@ -5,11 +5,13 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/major.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/cmd.h"
 #include "disk/disk.h"
+#include "pool/words.h"
 
 #define LOOKUP_PAUSE_MS		10000
 #define LOOKUP_TIMEOUT_MS	60000
@@ -73,6 +75,50 @@ static bool has_left(const struct member *member)
 	return left;
 }
 
+/* Returns the name in /dev/disk/by-id under which the node was started or saved, or NULL. */
+static const char *name_by_id(const struct member *member)
+{
+	const json_t *config = kept(json_load_file(CONFIG_FILE, 0, NULL)), *volume;
+	const char *where = member->where;
+	char uuid[37];
+	size_t i;
+
+	json_array_foreach(json_object_get(config, "volumes"), i, volume)
+		if (strncmp(where, BY_ID, strlen(BY_ID)))
+			where = json_text(json_find(json_object_get(volume, "nodes"), "uuid",
+						    uuid_text(member->uuid, uuid)), "where");
+	return strncmp(where, BY_ID, strlen(BY_ID)) ? NULL : where;
+}
+
+/* A loop device, an NBD device or an LV gets another name only from a person. */
+static bool is_made_by_hand(const char *path)
+{
+	char text[160];
+
+	device_attribute(path, "dm/uuid", text, sizeof(text));
+	if (!strncmp(text, "LVM-", 4))
+		return true;
+	device_attribute(path, "partition", text, sizeof(text));
+	device_attribute(path, *text ? "../dev" : "dev", text, sizeof(text));
+	return atoi(text) == LOOP_MAJOR || atoi(text) == NBD_MAJOR;
+}
+
+/*
+ * Refuses a device with the superblock of a node if it is not the disk that has left. It is an
+ * image then, which may be a backup, and a resync would overwrite it. Returns an exit status.
+ */
+static int check_not_image(const struct member *member, const char *path)
+{
+	const char *by_id = name_by_id(member);
+
+	if (by_id ? same_device(by_id, path) :
+		    same_device(member->where, path) || !is_made_by_hand(path))
+		return 0;
+	return refuse("%s is not the disk that node %u of volume %s had (%s), so it may be an image. 'dstctl node replace %s %u %s' uses it, and a resync then OVERWRITES it",
+		      path, member->number, member->volume, by_id ?: member->where, member->volume,
+		      member->number, path);
+}
+
 static int relocate_device(const struct context *ctx, const struct member *member, bool *relocated)
 {
 	struct inventory inventory = { 0 };
@@ -85,8 +131,9 @@ static int relocate_device(const struct context *ctx, const struct member *membe
 	if (!status && second)
 		status = refuse("%s and %s are copies of node %u. %s", path, second, member->number,
 				"Name the right one with 'dstctl node replace'");
-	else if (!status && path && move_to(ctx, member, path))
-		status = refused(ctx);
+	else if (!status && path)
+		status = check_not_image(member, path) ?:
+			 move_to(ctx, member, path) ? refused(ctx) : 0;
 	*relocated = path && !status;
 	inventory_free(&inventory);
 	return status;
@@ -227,7 +274,7 @@ static bool may_rejoin(const struct context *ctx, const char *path)
 /* udev runs this, so it leaves alone a node that was suspended, or left out of an assembly. */
 int node_rejoin(struct context *ctx)
 {
-	const char *path = ctx->args[0];
+	const char *path = ctx->args[0], *where = NULL;
 	struct member member = { 0 };
 	int err = -EALREADY;
 
@@ -237,10 +284,15 @@ int node_rejoin(struct context *ctx)
 	    is_device_path(member.where) && member.state != DST_NODE_STATE_SUSPENDED) {
 		/* Keep the node's own path, which may be a stable one in /dev/disk/by-id. */
 		if (same_device(member.where, path))
-			err = move_to(ctx, &member, member.where);
+			where = member.where;
 		else if (!disk_is_opaque(path) && has_left(&member))
-			err = move_to(ctx, &member, path);
+			where = path;
 	}
+	if (where && !(where == member.where && disk_is_busy(path)) &&
+	    check_not_image(&member, path))
+		return EXIT_REFUSED;
+	if (where)
+		err = move_to(ctx, &member, where);
 	if (err && err != -EALREADY)
 		return refused(ctx);
 	if (ctx->json)

@@ -63,7 +63,8 @@ int node_wipe(struct context *ctx)
 	state = disk_read_super(path, super);
 	if (dstb_disk_has_magic(state))
 		status = (!option(ctx, "accept-data-loss") &&
-			  (check_not_half_adopted(path) || check_not_newer(path))) ||
+			  (check_not_half_adopted(path) || check_not_newer(path) ||
+			   (state == DSTB_DISK_VALID && check_not_last_copy(ctx, path, super)))) ||
 			 zero_supers(path, fd);
 	else if (is_block(path) && !disk_is_readable(path))
 		status = refuse("can't wipe '%s': it can't be read. See the kernel's log", path);

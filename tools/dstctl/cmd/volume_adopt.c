@@ -104,7 +104,8 @@ static int check_behind(const struct request *r, const struct adoption *a,
 {
 	uint64_t offset = 0;
 
-	if (!found->least && !option(r->ctx, "overwrite") && adoption_find_data(a, &offset))
+	if ((!found->least || *found->endless) && !option(r->ctx, "overwrite") &&
+	    adoption_find_data(a, &offset))
 		return EXIT_REFUSED;
 	if (!offset)
 		return 0;
@@ -172,7 +173,7 @@ static int check_adopted(const struct request *r, struct adoption *a,
 		return EXIT_REFUSED;
 	if (found.nr)
 		return refuse("%s holds %s, and a DST superblock. %s", a->path, found.type,
-			      "If it is no node any more, remove that with 'dstctl node wipe'");
+			      "If it is no node any more, remove that with 'dstctl node wipe --accept-data-loss'");
 	if (!super || strcmp(super->name, r->name) || super->label.record.nr != 1)
 		return refuse("%s is a node already. 'dstctl node probe' shows its volume",
 			      a->path);

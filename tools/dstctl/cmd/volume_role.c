@@ -103,6 +103,8 @@ int volume_attach(struct context *ctx)
 
 	if (!volume_options(ctx, &opts))
 		return EXIT_USAGE;
+	if (check_system_uuid())
+		return EXIT_REFUSED;
 	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
 		return refused(ctx);
 	for (i = 1; i < ctx->nargs && !status; i++)

@@ -16,6 +16,8 @@
  * struct contents - what libblkid finds on a disk
  * @type:	of the first signature; "" if there is none
  * @member:	the type of a signature of md, DRBD or the like; or ""
+ * @endless:	the type of a signature that tells no size; or ""
+ * @partitions:	where the last partition ends, in bytes; or 0
  * @least:	the data has at least so many bytes; 0 if nothing tells
  * @exact:	it has no more than @least
  * @unclean:	a journal may hold a larger size
@@ -25,6 +27,8 @@
 struct contents {
 	char type[32];
 	char member[32];
+	char endless[32];
+	uint64_t partitions;
 	uint64_t least;
 	bool exact;
 	bool unclean;

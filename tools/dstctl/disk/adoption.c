@@ -18,6 +18,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "disk/adopt.h"
@@ -122,16 +123,17 @@ uint64_t adoption_needs(const struct adoption *a)
 	return front_copy_offset(&a->geo) + front_bytes(&a->geo) + TAIL_BYTES;
 }
 
-/* Gets the first byte that is not zero in the needed room behind the data, or 0. */
+/* Gets the first byte that is not zero behind the data, or 0. */
 int adoption_find_data(const struct adoption *a, uint64_t *offset)
 {
 	uint64_t copy = front_copy_offset(&a->geo), at, len, i;
 
-	for (at = a->geo.capacity << 9; at < adoption_needs(a); at += len) {
-		len = MIB - at % MIB;
+	for (at = a->geo.capacity << 9; at < a->bytes; at += len) {
+		len = MIN(MIB - at % MIB, a->bytes - at);
 		/* An attempt that was interrupted has left a part of its copy. */
 		memset(other, 0, MIB);
-		if (get(a, buffer, len, at) || (at >= copy && get(a, other, len, at - copy)))
+		if (get(a, buffer, len, at) ||
+		    (at >= copy && at < adoption_needs(a) && get(a, other, len, at - copy)))
 			return EXIT_REFUSED;
 		for (i = 0; i < len; i++) {
 			*offset = at + i;

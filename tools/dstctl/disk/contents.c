@@ -3,15 +3,11 @@
  * Finds all signatures of a disk, and what they say about the end of its data.
  */
 #include <blkid/blkid.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "disk/adopt.h"
-
-/* Before util-linux 2.39, libblkid tells no sizes. */
-#ifndef BLKID_SUBLKS_FSINFO
-#define BLKID_SUBLKS_FSINFO	0
-#endif
 
 /* Fields that libblkid does not tell, in bytes from the magic of their format. */
 #define EXT_INCOMPAT		40
@@ -64,11 +60,14 @@ static void note_size(blkid_probe probe, const char *type, uint64_t magic, struc
 {
 	bool ext = !strcmp(type, "ext2") || !strcmp(type, "ext3") || !strcmp(type, "ext4");
 	bool xfs = !strcmp(type, "xfs");
-
 	/* FSSIZE would leave out the log of XFS. */
-	extend_to(found, value_of(probe, "FSLASTBLOCK") * value_of(probe, "FSBLOCKSIZE"));
+	uint64_t size = value_of(probe, "FSLASTBLOCK") * value_of(probe, "FSBLOCKSIZE");
+
 	if (!strcmp(type, "LVM2_member"))
-		extend_to(found, le64toh(field_at(probe, magic + LVM_DEVICE_SIZE)));
+		size = le64toh(field_at(probe, magic + LVM_DEVICE_SIZE));
+	if (!size && *text_of(probe, "TYPE"))
+		snprintf(found->endless, sizeof(found->endless), "%s", type);
+	extend_to(found, size);
 	if (!strcmp(type, "gpt"))
 		extend_to(found, (le64toh(field_at(probe, magic + GPT_OTHER_HEADER)) + 1) *
 				 blkid_probe_get_sectorsize(probe));
@@ -102,6 +101,7 @@ static void note_partitions(blkid_probe probe, struct contents *found)
 	for (i = 0; list && (part = blkid_partlist_get_partition(list, i)); i++)
 		extend_to(found, (uint64_t)(blkid_partition_get_start(part) +
 					    blkid_partition_get_size(part)) << 9);
+	found->partitions = found->least;
 }
 
 /* Looks at a disk as if it ended after @bytes, unless that is 0. Returns an exit status. */
@@ -112,6 +112,9 @@ int contents_read(const char *path, uint64_t bytes, struct contents *found)
 	int result = -1;
 
 	memset(found, 0, sizeof(*found));
+	/* XFS and device-mapper write below the page cache. */
+	if (file)
+		posix_fadvise(fileno(file), 0, 0, POSIX_FADV_DONTNEED);
 	if (file && probe && !blkid_probe_set_device(probe, fileno(file), 0, (blkid_loff_t)bytes)) {
 		blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_MAGIC |
 							 BLKID_SUBLKS_FSINFO);

@@ -13,6 +13,8 @@
 #define CONFIG_FOLDER	"/etc/dst"
 #define CONFIG_FILE	CONFIG_FOLDER "/config.json"
 
+#define BY_ID		"/dev/disk/by-id"
+
 /* A device that works, and does not sleep, answers in this time. */
 #define PROMPT_MS	2000
 
@@ -124,6 +126,7 @@ int update_links(void);
 void wait_for_udev(const char *name);
 int check_link(const char *name);
 int wait_for_link(const char *name);
+const char *volume_device(const json_t *volume);
 
 /**
  * struct probe - a read of a block device, with a timeout

@@ -142,3 +142,17 @@ int wait_for_link(const char *name)
 	wait_for_udev(name);
 	return update_links() ? EXIT_REFUSED : check_link(name);
 }
+
+/* Returns the kernel's path for the status of a volume. Its link may not be there yet. */
+const char *volume_device(const json_t *volume)
+{
+	static char path[PATH_MAX];
+	char link[64], folder[PATH_MAX];
+
+	snprintf(link, sizeof(link), "/sys/dev/block/%ju:%ju",
+		 (uintmax_t)json_number(volume, "major"), (uintmax_t)json_number(volume, "minor"));
+	if (!realpath(link, folder))
+		return json_text(volume, "device");
+	snprintf(path, sizeof(path), "/dev%s", strrchr(folder, '/'));
+	return path;
+}

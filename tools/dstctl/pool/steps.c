@@ -76,7 +76,7 @@ static const struct step steps[] = {
 	{ "node set", RUNS, 0, "zone weight dry-run wait" },
 	{ "node suspend", RUNS, 0, "" },
 	{ "node resume", RUNS, 0, "" },
-	{ "volume resize", RUNS, 0, "local size shrink fit-disks dry-run" },
+	{ "volume resize", RUNS, 0, "local size shrink fit-disks accept-data-loss dry-run" },
 	{ "volume wait", RUNS, 0, "until timeout size" },
 	{ "volume quiesce", RUNS, 0, "for" },
 	{ "volume resume", RUNS, 0, "generation" },
