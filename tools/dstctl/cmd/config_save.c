@@ -306,19 +306,17 @@ static size_t warn_dropped(const json_t *all, const json_t *before, const char *
  */
 static int keep_former(const json_t *all, const json_t *before, const char *path)
 {
-	const char *why = before ? config_check(before) : NULL;
+	const char *why = config_check(before);
 	char *kept = NULL;
 	int err = 0;
 
 	if (asprintf(&kept, "%s.old", path) < 0) {
 		kept = NULL;
 		err = -1;
-	} else if (!before) {
-		warn("warning: %s could not be parsed: it is kept as %s", path, kept);
 	} else if (why) {
 		warn("warning: %s had an error, and is kept as %s: %s", path, kept, why);
 	}
-	if (!err && (!before || warn_dropped(all, before, path, kept) || why)) {
+	if (!err && (warn_dropped(all, before, path, kept) || why)) {
 		unlink(kept);
 		/* With a hard link, @path exists at any time. Some file systems have no links. */
 		err = link(path, kept) && rename(path, kept);
@@ -333,20 +331,23 @@ static int keep_former(const json_t *all, const json_t *before, const char *path
  */
 static int replace_file(const json_t *all, const char *path, bool is_config)
 {
-	char *copy = strdup(path), *folder = copy ? dirname(copy) : NULL, *new = NULL;
-	json_t *before = NULL;
+	char *copy, *folder, *new = NULL;
+	struct file_error error;
+	json_t *before;
 	FILE *file = NULL;
 	int fd = -1, err = -1;
 	struct stat st = { 0 };
 
-	if (!stat(path, &st) && !S_ISREG(st.st_mode)) {
-		free(copy);
+	if (!stat(path, &st) && !S_ISREG(st.st_mode))
 		return refuse("%s is not a regular file. Use '-' for the standard output", path);
-	}
-	if (is_config) {
-		before = json_load_file(path, 0, NULL);
+	before = read_json(path, &error);
+	if (must_keep(&error))
+		return refuse("%s. Correct the file, or move it away, and repeat the command",
+			      error.text);
+	if (is_config)
 		keep_places(all, before);
-	}
+	copy = strdup(path);
+	folder = copy ? dirname(copy) : NULL;
 	if (folder && !strcmp(path, CONFIG_FILE))
 		mkdir(folder, 0755);
 	if (folder && asprintf(&new, "%s.XXXXXX", path) >= 0)
@@ -357,7 +358,7 @@ static int replace_file(const json_t *all, const char *path, bool is_config)
 		err = json_dumpf(all, file, JSON_INDENT(2)) || fputc('\n', file) == EOF ||
 		      fflush(file) || fchmod(fd, 0644) || fsync(fd);
 		err |= fclose(file);
-		if (!err && is_config && st.st_size)
+		if (!err && is_config && before)
 			err = keep_former(all, before, path);
 		if (!err)
 			err = rename(new, path) || sync_folder(folder);
@@ -423,7 +424,7 @@ int save_exported_node(const struct context *ctx, const char *export)
 	json_t *config, *volume, *node;
 	size_t i;
 
-	config = json_load_file(CONFIG_FILE, 0, NULL);
+	config = load_json(CONFIG_FILE);
 	snprintf(where, sizeof(where), "export:%s", export);
 	json_array_foreach(json_object_get(config, "volumes"), i, volume) {
 		node = moved_node(ctx, volume, where);
@@ -467,13 +468,16 @@ static int save_one_volume(const struct context *ctx, json_t *config)
 int volume_save(struct context *ctx)
 {
 	int status, lock = lock_file("config", true);
-	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	struct file_error error;
+	json_t *config = read_json(CONFIG_FILE, &error);
 
-	if (!path_exists(CONFIG_FILE))
+	if (error.fault == FILE_MISSING)
 		config = json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies",
 				   "exports", "volumes");
-	if (!config || config_check_frame(config))
-		status = refuse(CONFIG_FILE " has an error. 'dstctl config restore' names it");
+	if (!config)
+		status = refuse("%s. Correct the file, and repeat the command", error.text);
+	else if (config_check_frame(config))
+		status = refuse(CONFIG_FILE ": %s", config_check_frame(config));
 	else
 		status = save_one_volume(ctx, config);
 	json_decref(config);
@@ -487,9 +491,14 @@ int volume_save(struct context *ctx)
 int config_save(struct context *ctx)
 {
 	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
+	struct file_error error;
 	json_t *all;
 	int status;
 
+	/* Without this file, the exports and volumes of the pool would be saved too. */
+	kept(read_json(POOL_FILE, &error));
+	if (error.fault && error.fault != FILE_MISSING)
+		return refuse("%s. First repair it: see 'dstctl status'", error.text);
 	if (!strcmp(path, CONFIG_FILE) && claim_config())
 		return EXIT_REFUSED;
 	all = collect(ctx);

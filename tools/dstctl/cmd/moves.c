@@ -264,6 +264,7 @@ int volume_resize(struct context *ctx)
 	err = dst_volume__for_each(ctx->dst, name, copy_size, &before);
 	if (err)
 		return refused(ctx);
+	opts.size = size_as_meant(option(ctx, "size"), opts.size, before);
 	/* A size such as "20" lacks its suffix. The module says so; --shrink is wrong advice. */
 	if (opts.size && !(opts.size % 512) && opts.size < before && !opts.shrink)
 		return refuse("volume %s has %s. For %s, first shrink its file system, and then add --shrink",

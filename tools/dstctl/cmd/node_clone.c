@@ -19,7 +19,7 @@ static bool names_disk(const json_t *array, const char *key, const char *path)
 /* After a crash in a quiesce, a real disk looks like a snapshot. So check the configuration. */
 static bool starts_at_boot(const char *path)
 {
-	const json_t *config = kept(json_load_file(CONFIG_FILE, 0, NULL)), *volume;
+	const json_t *config = kept(load_json(CONFIG_FILE)), *volume;
 	struct pool pool;
 	size_t i;
 
@@ -38,7 +38,12 @@ int node_clone(struct context *ctx)
 	};
 	const char *path = ctx->args[0];
 	static struct dstb_super super;
+	struct file_error error;
 
+	kept(read_json(CONFIG_FILE, &error));
+	if (!request.force && must_keep(&error))
+		return refuse("%s. Correct the file, so that DST can tell whether '%s' is a real node",
+			      error.text, path);
 	if (!request.force && !disk_is_busy(path) && starts_at_boot(path))
 		return refuse("'%s' starts at boot, so it seems to be a real node. %s", path,
 			      "Its volume would LOSE that copy. If it is a snapshot, add --force");

@@ -78,7 +78,7 @@ static bool has_left(const struct member *member)
 /* Returns the name in /dev/disk/by-id under which the node was started or saved, or NULL. */
 static const char *name_by_id(const struct member *member)
 {
-	const json_t *config = kept(json_load_file(CONFIG_FILE, 0, NULL)), *volume;
+	const json_t *config = kept(load_json(CONFIG_FILE)), *volume;
 	const char *where = member->where;
 	char uuid[37];
 	size_t i;

@@ -156,7 +156,10 @@ int pooled_resize(struct context *ctx)
 		return EXIT_USAGE;
 	if (!size || size % 4096)
 		return usage_error(ctx, "a volume in pools needs --size SIZE, a multiple of 4k");
-	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol) || resize(&vol, size))
+	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol))
+		return EXIT_REFUSED;
+	size = size_as_meant(option(ctx, "size"), size, json_number(vol.volume, "size"));
+	if (resize(&vol, size))
 		return EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o, s:b}", "resized", vol.name, "size",

@@ -280,7 +280,7 @@ int volume_adopt(struct context *ctx)
 	char disk[PATH_MAX];
 	int status;
 
-	if (!option_size(ctx, "size", &r.size) || !option_size(ctx, "max-size", &r.limit))
+	if (!option_bytes(ctx, "size", false, &r.size) || !option_size(ctx, "max-size", &r.limit))
 		return EXIT_USAGE;
 	if (!is_block(r.path))
 		return refuse("%s is not a block device of this machine", r.path);

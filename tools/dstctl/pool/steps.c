@@ -166,7 +166,7 @@ static bool is_saved_in_pools(const json_t *volume)
 
 static json_t *saved(const char *kind)
 {
-	return json_object_get(kept(json_load_file(CONFIG_FILE, 0, NULL)), kind);
+	return json_object_get(kept(load_json(CONFIG_FILE)), kind);
 }
 
 /*
