@@ -239,7 +239,7 @@ slow_target() {
 	volume v --policy mirror /dev/a /dev/b
 	filled 4
 	in_sync v
-	refused "For 4M, first shrink its file system, and then add --shrink" dstctl volume resize v --size 4M
+	refused "has 16M. Shrink its file system first, then add --shrink" dstctl volume resize v --size 4M
 	volume_is v size $((16 << 20))
 	equal shrunk "$(dstctl volume resize v --size 4M --shrink --accept-data-loss)" "v: 4M"
 	dstctl volume resize v --size 6M --json | jq -e '.size == 6291456'

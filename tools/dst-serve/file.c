@@ -114,7 +114,8 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 	if (store->is_block || config->read_only)
 		return true;
 	if (!*config->nbd && is_on_overlay(fd))
-		return fail(error, "%s is on overlayfs, which can return old data after a write error. Move it to another file system: in a container, to a mounted volume",
+		return fail(error,
+			    "%s is on overlayfs, which can return old data after a write error. Move it to another file system: in a container, to a mounted volume",
 			    config->path);
 	close_to_others(fd, st, config->path);
 	/* A file that exists keeps its size. An empty one is from a start that was killed. */

@@ -5,11 +5,10 @@
  * A disk that has dropped out still calls itself in sync. So its own word counts only if this
  * machine knows nothing later: from the running volume, or from the other disks of that volume.
  */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "cmd/pooled.h"
-
-#define ANYWAY	"--accept-data-loss DESTROYS this copy"
 
 /* Returns the status of the volume of a disk if this machine is its primary, or NULL. */
 static const json_t *running_volume(const struct context *ctx, const struct dstb_super *super)
@@ -33,8 +32,9 @@ static int check_with_volume(const json_t *volume, const char *path, const struc
 	if (!json_flag(node, "irreplaceable") && !json_flag(node, "last_holder") &&
 	    !json_flag(node, "may_restore_lost") && !json_is(node, "state", "rejected"))
 		return 0;
-	return refuse("'%s' may have data that no other node of volume %s has. See 'dstctl status %s'. " ANYWAY,
-		      path, json_text(volume, "name"), json_text(volume, "name"));
+	return refuse_with(EEXIST,
+			   "'%s' may have data that no other node of volume %s has. See 'dstctl status %s'. --accept-data-loss DESTROYS this copy",
+			   path, json_text(volume, "name"), json_text(volume, "name"));
 }
 
 struct search {
@@ -123,8 +123,9 @@ static int check_with_disks(const struct scan *scan, const struct found *disk)
 	if (index == record->nr || !dstb_record_rank(record, index) ||
 	    others_cover(scan, own, latest, index))
 		return 0;
-	return refuse("'%s' may be the last up-to-date copy of data of volume %s: no other disk here is known to have that data. " ANYWAY,
-		      disk->path, own->name);
+	return refuse_with(EEXIST,
+			   "'%s' may be the last up-to-date copy of data of volume %s: no other disk here is known to have that data. --accept-data-loss DESTROYS this copy",
+			   disk->path, own->name);
 }
 
 /* Refuses the unused disk that has @super if a volume may need it. Returns an exit status. */

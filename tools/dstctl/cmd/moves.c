@@ -267,8 +267,8 @@ int volume_resize(struct context *ctx)
 	opts.size = size_as_meant(option(ctx, "size"), opts.size, before);
 	/* A size such as "20" lacks its suffix. The module says so; --shrink is wrong advice. */
 	if (opts.size && !(opts.size % 512) && opts.size < before && !opts.shrink)
-		return refuse("volume %s has %s. For %s, first shrink its file system, and then add --shrink",
-			      name, size_text(before, now), size_text(opts.size, size));
+		return refuse("volume %s has %s. Shrink its file system first, then add --shrink",
+			      name, size_text(before, now));
 	if (opts.shrink && opts.size < before && !option(ctx, "accept-data-loss") &&
 	    check_shrink(ctx, &opts))
 		return EXIT_REFUSED;

@@ -42,7 +42,7 @@ int node_clone(struct context *ctx)
 
 	kept(read_json(CONFIG_FILE, &error));
 	if (!request.force && must_keep(&error))
-		return refuse("%s. Correct the file, so that DST can tell whether '%s' is a real node",
+		return refuse("%s. Correct the file: it tells whether '%s' is a real node",
 			      error.text, path);
 	if (!request.force && !disk_is_busy(path) && starts_at_boot(path))
 		return refuse("'%s' starts at boot, so it seems to be a real node. %s", path,

@@ -114,9 +114,10 @@ static int check_not_image(const struct member *member, const char *path)
 	if (by_id ? same_device(by_id, path) :
 		    same_device(member->where, path) || !is_made_by_hand(path))
 		return 0;
-	return refuse("%s is not the disk that node %u of volume %s had (%s), so it may be an image. 'dstctl node replace %s %u %s' uses it, and a resync then OVERWRITES it",
-		      path, member->number, member->volume, by_id ?: member->where, member->volume,
-		      member->number, path);
+	return refuse_with(EEXIST,
+			   "%s is not the disk that node %u of volume %s had (%s), so it may be an image. 'dstctl node replace %s %u %s' uses it, and a resync then OVERWRITES it",
+			   path, member->number, member->volume, by_id ?: member->where,
+			   member->volume, member->number, path);
 }
 
 static int relocate_device(const struct context *ctx, const struct member *member, bool *relocated)

@@ -198,8 +198,9 @@ static int choose_source(struct rollback *r)
 	if (is_of_earlier_volume(&vol->cluster, r->snapshot) &&
 	    !option(vol->ctx, "accept-data-loss") &&
 	    !(r->mark && json_is(r->snapshot, "id", textf("%08x", (uint32_t)r->mark))))
-		return refuse("snapshot %s is of an earlier volume %s. 'dstctl volume clone' starts it under another name. --accept-data-loss REPLACES the data of the present volume with it",
-			      json_text(r->snapshot, "id"), vol->name);
+		return refuse_with(EEXIST,
+				   "snapshot %s is of an earlier volume %s. 'dstctl volume clone' starts it under another name. --accept-data-loss REPLACES the data of the present volume with it",
+				   json_text(r->snapshot, "id"), vol->name);
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		holders += !!ready_on(m, r->snapshot);
 	if (holders >= lvm_number(r->snapshot, "data_shards"))

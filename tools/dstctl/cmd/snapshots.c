@@ -3,8 +3,8 @@
  * Finds the snapshots of a volume on all its machines. The LVs of one snapshot have the same id,
  * and the same name in their pools. Here any one of them stands for the whole snapshot.
  *
- * Snapshots are found by the name of their volume, so also those of a deleted one. Once a new volume
- * has that name, only their ids select them.
+ * Snapshots are found by the name of their volume, so also those of a deleted one. Once a new
+ * volume has that name, only their ids select them.
  */
 #include <errno.h>
 #include <string.h>
@@ -135,7 +135,8 @@ bool is_of_earlier_volume(struct cluster *cluster, const json_t *snapshot)
 {
 	const char *uuid = present_uuid(cluster);
 
-	return uuid && !json_is(snapshot, "uuid", uuid) && !is_clone_source(cluster, snapshot, uuid);
+	return uuid && !json_is(snapshot, "uuid", uuid) &&
+	       !is_clone_source(cluster, snapshot, uuid);
 }
 
 static bool has_name(struct cluster *cluster, const json_t *snapshot, const char *name)
@@ -202,7 +203,8 @@ const json_t *find_snapshot(struct cluster *cluster, const char *volume, const c
 		refuse_with(ENOENT, "found no snapshot %s@%s, but %s", volume, word,
 			    why_unusable(m));
 	else if (earlier)
-		refuse_with(ENOENT, "there is no snapshot %s@%s. An earlier volume with this name had one: its ID is %s. See %s",
+		refuse_with(ENOENT,
+			    "there is no snapshot %s@%s. An earlier volume with this name had one: its ID is %s. See %s",
 			    volume, word, json_text(earlier, "id"), list);
 	else if (cluster->nr > 1 || !check_usable(cluster->all))
 		refuse_with(ENOENT, "there is no snapshot %s@%s. See %s", volume, word, list);

@@ -28,7 +28,8 @@ int check_raw_is_no_node(const struct context *ctx, const char *name)
 	start = disk_start_wait(&probe);
 	if (start && (start->is_node || start->is_newer)) {
 		dst_volume__stop(ctx->dst, name, &opts);
-		status = refuse_with(EEXIST, "%s is a node of volume %s, which 'dstctl volume assemble' starts. Add --read-only to read its disk. With --overwrite, writes DESTROY that copy",
+		status = refuse_with(EEXIST,
+				     "%s is a node of volume %s, which 'dstctl volume assemble' starts. Add --read-only to read its disk. With --overwrite, writes DESTROY that copy",
 				     ctx->args[1], start->super.name);
 	}
 	child_free(&probe.child);
