@@ -343,7 +343,8 @@ int dstb_attach_stop(struct dstb_attachment *att, bool force, struct dstb_errmsg
 		return err;
 	}
 	dstb_attach_ask(att, DSTB_ASK_END);
-	return wait_for_completion_killable(&att->ended) ? fail_on_signal(errmsg) : 0;
+	err = dstb_await_background(&att->ended, errmsg);
+	return err == -EINTR ? fail_on_signal(errmsg) : err;
 }
 
 /* ---- roles ---- */

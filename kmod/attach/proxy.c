@@ -479,8 +479,8 @@ int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 secto
 	lim->features = (lim->features & ~BLK_FEAT_NOWAIT) | BLK_FEAT_IO_STAT;
 	disk = blk_alloc_disk(lim, NUMA_NO_NODE);
 	if (IS_ERR(disk))
-		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device (error %d)",
-				  (int)-PTR_ERR(disk));
+		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device: %s",
+				  dstb_strerror(PTR_ERR(disk)));
 	disk->fops = &proxy_fops;
 	disk->private_data = &proxy->client;
 	set_capacity(disk, sectors);
@@ -498,7 +498,7 @@ int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 secto
 	dstb_device_exit(&proxy->device);
 	dstb_device_init(&proxy->device);
 	kref_put(&proxy->kref, proxy_release);
-	return dstb_error(errmsg, err, "can't add the block device (error %d)", -err);
+	return dstb_error(errmsg, err, "can't add the block device: %s", dstb_strerror(err));
 }
 
 static void inflight_release(struct percpu_ref *ref)

@@ -226,7 +226,7 @@ static int run_job(struct genl_info *info,
 		kfree(job);
 		return err;
 	}
-	err = replace ? dstb_location_lookup_dev(&job->cfg.at, job->number, msg_of(info)) : 0;
+	err = replace ? dstb_location_lookup_dev(&job->cfg.at, msg_of(info)) : 0;
 	if (err) {
 		dstb_netlink_put_volume(job->vol);
 		kfree(job);
@@ -240,7 +240,7 @@ static int run_job(struct genl_info *info,
 	job->effect.accept_loss = !change && info->attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS];
 	if (replace)
 		job->accept = parse_accept(info->attrs);
-	err = dstb_run_killable(genl_info_net(info), job_fn, job);
+	err = dstb_run_killable(genl_info_net(info), job_fn, job, msg_of(info));
 	if (!err) {
 		err = job->err;
 		if (job->errmsg.text[0]) {

@@ -531,7 +531,7 @@ void dstb_endpoint_io_start(struct dstb_io_batch *batch, struct dstb_endpoint *e
 void dstb_endpoint_io_wait(struct dstb_io_batch *batch, struct dstb_endpoint *ep);
 
 /* local.c */
-int dstb_location_lookup_dev(struct dstb_location *at, u32 number, struct dstb_errmsg *errmsg);
+int dstb_location_lookup_dev(struct dstb_location *at, struct dstb_errmsg *errmsg);
 dev_t dstb_endpoint_path_dev(const struct dstb_endpoint *ep);
 void dstb_bdev_oldest(const struct dstb_endpoint *ep, struct dstb_oldest *oldest);
 void dstb_bdev_abort(struct dstb_endpoint *ep, const char *why, bool outdated);

@@ -35,24 +35,22 @@ static int check_duplicate(const struct dstb_endpoint *ep, dev_t dev, struct dst
 	return 0;
 }
 
-static int open_error(const char *path, u32 number, int err, struct dstb_errmsg *errmsg)
+static int open_error(const char *path, int err, struct dstb_errmsg *errmsg)
 {
 	switch (err) {
 	case -ENOENT:
 	case -ENXIO:
 	case -ENODEV:
-		return dstb_error(errmsg, err, "node %u: %s does not exist", number, path);
+		return dstb_error(errmsg, err, "%s does not exist", path);
 	case -ENOTBLK:
-		return dstb_error(errmsg, err, "node %u: %s is not a block device", number, path);
+		return dstb_error(errmsg, err, "%s is not a block device", path);
 	case -EBUSY:
-		return dstb_error(errmsg, err, "node %u: %s is busy: something else uses it",
-				  number, path);
+		return dstb_error(errmsg, err, "%s is busy: something else uses it", path);
 	case -EACCES:
 	case -EROFS:
-		return dstb_error(errmsg, err, "node %u: %s is read-only", number, path);
+		return dstb_error(errmsg, err, "%s is read-only", path);
 	default:
-		return dstb_error(errmsg, err, "node %u: can't open %s (error %d)", number, path,
-				  -err);
+		return dstb_error(errmsg, err, "can't open %s: %s", path, dstb_strerror(err));
 	}
 }
 
@@ -60,21 +58,20 @@ static int open_error(const char *path, u32 number, int err, struct dstb_errmsg 
  * dstb_location_lookup_dev() - look up the path of a local disk in the mounts of the calling
  * process
  * @at:		the location of an endpoint; gets the device number if it is a local disk
- * @number:	of the endpoint, for the error message
  * @errmsg:	gets the error message
  *
  * The worker that opens the disk later may see other mounts.
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_location_lookup_dev(struct dstb_location *at, u32 number, struct dstb_errmsg *errmsg)
+int dstb_location_lookup_dev(struct dstb_location *at, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	if (at->path[0] != '/')
 		return 0;
 	err = lookup_bdev(at->path, &at->dev);
-	return err ? open_error(at->path, number, err, errmsg) : 0;
+	return err ? open_error(at->path, err, errmsg) : 0;
 }
 
 /* Returns the device that the path of a local disk leads to now, or 0. May sleep. */
@@ -248,8 +245,7 @@ static int check_hangs(const struct dstb_endpoint *ep, dev_t dev, struct dstb_er
 	if (!dstb_disk_hangs(dev))
 		return 0;
 	return dstb_error(errmsg, -ETIMEDOUT,
-			  "node %u: %s is busy: it has not ended earlier requests", ep->number,
-			  ep->at.path);
+			  "%s is busy: it has not ended earlier requests", ep->at.path);
 }
 
 static int open_path(struct dstb_endpoint *ep, blk_mode_t mode, struct file **file,
@@ -287,13 +283,13 @@ static int local_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 			return err;
 	}
 	if (IS_ERR(file))
-		return open_error(ep->at.path, ep->number, PTR_ERR(file), errmsg);
+		return open_error(ep->at.path, PTR_ERR(file), errmsg);
 	ep->local.file = file;
 	ep->local.bdev = file_bdev(file);
 	dstb_bdev_track(ep);
 	if (bdev_is_zoned(ep->local.bdev)) {
-		dstb_set_error_msg(errmsg, "node %u: %s is a zoned device, which can't be a node",
-				   ep->number, ep->at.path);
+		dstb_set_error_msg(errmsg, "%s is a zoned device, which can't be a node",
+				   ep->at.path);
 		local_close(ep);
 		return -EOPNOTSUPP;
 	}

@@ -176,19 +176,33 @@ static void run_work_fn(struct work_struct *work)
 	run_put(run);
 }
 
+/* Waits for work that goes on in any case. Returns 0, -EINTR if killed, or -EINPROGRESS. */
+int dstb_await_background(struct completion *done, struct dstb_errmsg *errmsg)
+{
+	long left = wait_for_completion_killable_timeout(done, DSTB_COMMAND_WAIT);
+
+	if (left)
+		return left < 0 ? -EINTR : 0;
+	return dstb_error(errmsg, -EINPROGRESS,
+			  "the command has not ended within %u s, and goes on in the background. A disk may hang",
+			  DSTB_COMMAND_WAIT / HZ);
+}
+
 /**
- * dstb_run_killable() - run a function in a worker, and wait for it unless the caller is killed
+ * dstb_run_killable() - run a function in a worker, and wait for it for a limited time
  * @net:	a network namespace to keep alive meanwhile
- * @fn:		the function; it continues if the caller is killed
+ * @fn:		the function; it continues if the caller is killed, or the time is over
  * @arg:	for @fn
+ * @errmsg:	gets the error message
  *
  * Generic netlink calls its handlers with a lock that each registration of a family needs. So a
  * handler that waits for a hung disk must be killable. Without memory, the caller runs @fn itself.
  *
  * Context: process, may sleep.
- * Return: 0, or -EINTR if the caller was killed and @fn may still run.
+ * Return: as dstb_await_background(). After an error, @fn may still run.
  */
-int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
+int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg,
+		      struct dstb_errmsg *errmsg)
 {
 	struct run *run = kzalloc(sizeof(*run), GFP_KERNEL);
 	int err;
@@ -204,9 +218,9 @@ int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 	run->fn = fn;
 	run->arg = arg;
 	queue_work(dstb_run_wq, &run->work);
-	err = wait_for_completion_killable(&run->done);
+	err = dstb_await_background(&run->done, errmsg);
 	run_put(run);
-	return err ? -EINTR : 0;
+	return err;
 }
 
 /* One call of dstb_run_all(). */

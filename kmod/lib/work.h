@@ -8,6 +8,10 @@
 #include <linux/refcount.h>
 #include <linux/workqueue.h>
 
+#include "lib/message.h"
+
+#define DSTB_COMMAND_WAIT	(120 * HZ)	/* for a step of a command that goes on without it */
+
 #include "lib/guard.h"
 
 /**
@@ -90,7 +94,9 @@ void dstb_meta_disable(struct dstb_meta_work *work);
 void dstb_meta_work_init(struct dstb_meta_work *work, struct workqueue_struct *wq,
 			 void (*fn)(void *arg), void *arg);
 void dstb_run_all(u32 nr, void (*fn)(void *arg, u32 i), void *arg);
-int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg);
+int dstb_await_background(struct completion *done, struct dstb_errmsg *errmsg);
+int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg,
+		      struct dstb_errmsg *errmsg);
 void dstb_workqueues_exit(void);
 int dstb_workqueues_init(void);
 

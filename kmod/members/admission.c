@@ -157,10 +157,11 @@ static void replace_disk(void *arg)
 		WRITE_ONCE(node->disk.machine, 0);
 		uuid_gen(&node->disk.uuid);
 		export_uuid(uuid, &node->disk.uuid);
-		members->super->nodes[node->index].location = (struct dst_disk_location) {};
 		dstb_core_replace(members->set->core, node->index, dstb_disk_id(uuid));
 	}
 	spin_unlock_irq(&members->set->lock);
+	if (may)
+		dstb_locations_note_new(node);
 	if (may && dstb_commit(members))
 		dstb_admit_added(node);
 	else

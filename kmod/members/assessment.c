@@ -321,14 +321,14 @@ static void give_up_slow(struct dstb_node *node)
  */
 void dstb_assessment_watch(struct dstb_members *members)
 {
-	u32 mode = READ_ONCE(members->super->mode), i;
 	struct dstb_node_set *set = members->set;
 	struct dstb_node *node;
+	u32 i;
 
 	guard(mutex)(&set->nodes_lock);
 	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++) {
 		node = set->nodes[i];
-		if (!(mode & DST_DISK_MOVING) || dstb_setting(set, DST_SET_PAUSED))
+		if (!dstb_pass_is_ordered(members) || dstb_setting(set, DST_SET_PAUSED))
 			WRITE_ONCE(node->health.assessment.holds_pass, false);
 		if (node->write_behind.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
 			assess_asynchronous(node);

@@ -487,22 +487,23 @@ void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const
 	flush_work(&node->events.work);
 }
 
-static void suspend_and_close(struct dstb_node *node, const char *why)
+static int suspend_and_close(struct dstb_node *node, const char *why, struct dstb_errmsg *errmsg)
 {
 	dstb_life_command(node, DSTB_ON_SUSPEND, why);
-	dstb_link_wait_for_disk(node);
-	flush_work(&node->life->close_work);
+	return dstb_link_settle(node, errmsg);
 }
 
 /**
  * dstb_life_suspend() - stop using a node until it is resumed
  * @node:	the node
+ * @errmsg:	gets the error message
  *
  * Context: process. Sleeps until the node is closed; a last copy is flushed before that.
+ * Return: 0, or -ETIMEDOUT if its disk hangs. It is suspended then, but still open.
  */
-void dstb_life_suspend(struct dstb_node *node)
+int dstb_life_suspend(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
-	suspend_and_close(node, "by an administrator");
+	return suspend_and_close(node, "by an administrator", errmsg);
 }
 
 /* Runs on the meta_wq. If no quorum is ready to store this change, the votes stay for now. */
@@ -532,7 +533,8 @@ int dstb_life_remove(struct dstb_node *node, struct dstb_errmsg *errmsg)
 		dstb_heartbeat_all(node->set);
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
 		dstb_meta_call(node->set->meta_wq, hand_over_votes, node);
-		suspend_and_close(node, "it is to be removed or replaced");
+		if (suspend_and_close(node, "it is to be removed or replaced", errmsg))
+			return -EBUSY;
 		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
 			return 0;
 	}

@@ -3,8 +3,12 @@
  * The works that open and close a node for its worker (life.c). They may wait for the node.
  */
 #include <linux/sched/mm.h>
+#include <linux/sched/signal.h>
 
+#include "lib/wait.h"
 #include "members/members.h"
+
+#define SETTLE	(20 * HZ)
 
 /* Returns true if the node may have lost its cache, and no join has reported that yet. */
 static bool has_unreported_loss(struct dstb_node *node)
@@ -89,6 +93,7 @@ static void run_locked(struct dstb_life *life, void (*fn)(struct dstb_node *node
 	mutex_unlock(&life->lock);
 	memalloc_noio_restore(noio);
 	atomic_dec(&life->works);
+	dstb_wake_var(&life->works);
 }
 
 /* Queues the work that connects a node, or the one that closes it. For the node's worker. */
@@ -125,4 +130,28 @@ void dstb_link_wait_for_disk(struct dstb_node *node)
 	while (!dstb_node_is_up(node) && atomic_read(&life->works) &&
 	       !dstb_endpoint_wait_idle(node->ep, HZ))
 		;
+}
+
+/**
+ * dstb_link_settle() - wait until no work opens or closes a node that is down
+ * @node:	the node
+ * @errmsg:	gets the error message
+ *
+ * A command calls this before it takes life->lock, which a work keeps for as long as a disk hangs.
+ *
+ * Context: process, sleeps. Not in these works.
+ * Return: 0, or -ETIMEDOUT if the disk hangs.
+ */
+int dstb_link_settle(struct dstb_node *node, struct dstb_errmsg *errmsg)
+{
+	atomic_t *works = &node->life->works;
+	unsigned long end = jiffies + SETTLE;
+
+	while (!dstb_node_is_up(node) && !wait_var_event_timeout(works, !atomic_read(works), HZ))
+		if ((time_after(jiffies, end) || fatal_signal_pending(current)) &&
+		    READ_ONCE(node->ep->progress.silent_ms) >= DSTB_SILENT_MS)
+			return dstb_advise(errmsg, -ETIMEDOUT, DST_ADVICE_STATUS,
+					   "the disk of node %u hangs, and stays open until it has ended its requests",
+					   node->number);
+	return 0;
 }

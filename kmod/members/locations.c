@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Keeps the superblocks' list of where the nodes are. An address belongs to a member only after
- * the superblock there has been read, so only nodes that are up count.
+ * the disk there has been read, so only nodes that are up, and new disks, count.
  */
 #include <net/ipv6.h>
 
@@ -151,6 +151,18 @@ void dstb_locations_update(struct dstb_members *members)
 	dstb_machines_update(set);
 	locate_forward_export(members, &own);
 	dstb_locations_note_own(members);
+}
+
+/*
+ * Notes where a new disk is, for its first record. If this primary fails, the next one must find
+ * the disk although it has no superblock yet. On the meta_wq.
+ */
+void dstb_locations_note_new(struct dstb_node *node)
+{
+	struct in6_addr own;
+
+	find_own_address(node->set, &own);
+	locate(node, &own, &dstb_members_of(node->set)->super->nodes[node->index].location);
 }
 
 /**

@@ -221,6 +221,9 @@ struct dstb_quiesce {
  * @tick_work:	calls the policy's tick()
  * @ticks:	number of ticks so far; only @tick_work uses it
  * @pass_wanted: tick() has asked for a pass
+ * @command:	the task that has the volume's control_lock for a command, or NULL
+ * @command_since: jiffies at which it got the lock
+ * @pass_rests:	the operator's pass has done what it can for now. DST_DISK_MOVING stays set
  */
 struct dstb_members {
 	struct dstb_node_set *set;
@@ -250,7 +253,16 @@ struct dstb_members {
 	struct delayed_work tick_work;
 	u64 ticks;
 	bool pass_wanted;
+	struct task_struct __rcu *command;
+	unsigned long command_since;
+	bool pass_rests;
 };
+
+/* Returns true while a pass runs that the operator has started. Any context. */
+static inline bool dstb_pass_is_ordered(const struct dstb_members *members)
+{
+	return READ_ONCE(members->super->mode) & DST_DISK_MOVING && !READ_ONCE(members->pass_rests);
+}
 
 static inline struct dstb_members *dstb_members_of(const struct dstb_node_set *set)
 {
@@ -334,7 +346,7 @@ int dstb_life_init(struct dstb_node *node);
 void dstb_life_start(struct dstb_node *node);
 void dstb_life_stop(struct dstb_node *node);
 void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const char *reason);
-void dstb_life_suspend(struct dstb_node *node);
+int dstb_life_suspend(struct dstb_node *node, struct dstb_errmsg *errmsg);
 int dstb_life_remove(struct dstb_node *node, struct dstb_errmsg *errmsg);
 
 /* link.c */
@@ -342,10 +354,12 @@ void dstb_link_connect_fn(struct work_struct *work);
 void dstb_link_close_fn(struct work_struct *work);
 void dstb_link_queue(struct dstb_life *life, struct work_struct *work);
 void dstb_link_wait_for_disk(struct dstb_node *node);
+int dstb_link_settle(struct dstb_node *node, struct dstb_errmsg *errmsg);
 
 /* locations.c */
 bool dstb_locations_forward_export(const struct dstb_node_set *set, char *name);
 void dstb_locations_note_own(struct dstb_members *members);
+void dstb_locations_note_new(struct dstb_node *node);
 void dstb_locations_update(struct dstb_members *members);
 void dstb_locations_set_primary(struct dstb_members *members, const char *host);
 

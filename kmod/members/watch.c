@@ -8,10 +8,12 @@
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
  */
 #include <linux/delay.h>
+#include <linux/sched/signal.h>
 
 #include "members/members.h"
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
+#define COMMAND_MS	30000	/* for which a command waits for a last copy that is silent */
 #define OBSTRUCTS	2	/* rounds of the watch in which no extent is unlocked */
 #define PATIENT		(600 * HZ)	/* after the volume has needed a slow sector of a disk */
 #define RETRY_FAILED	(10 * HZ)
@@ -215,9 +217,26 @@ static bool is_about_to_join(const struct dstb_node *node)
 }
 
 /*
+ * A command may wait for the metadata of any node, and can't leave that I/O behind. So its wait ends
+ * only if the node loses its link. Needs RCU.
+ */
+static bool must_end_command(const struct dstb_node *node)
+{
+	const struct dstb_members *members = dstb_members_of(node->set);
+	struct task_struct *command = rcu_dereference(members->command);
+	u32 ms = node->ep->progress.silent_ms;
+
+	if (!command || ms < DSTB_SILENT_MS)
+		return false;
+	return fatal_signal_pending(command) ||
+	       (ms >= (node->ep->patient ? DSTB_HUNG_MS : COMMAND_MS) &&
+		jiffies - READ_ONCE(members->command_since) >= msecs_to_jiffies(COMMAND_MS));
+}
+
+/*
  * Returns true if a silent disk may lose its link. Even a last copy does, if it holds up other
- * extents, or if another copy with all data is about to join: that needs the meta_wq, which may
- * wait for the silent disk.
+ * extents or a command, or if another copy with all data is about to join: that needs the meta_wq,
+ * which may wait for the silent disk.
  */
 static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 {
@@ -228,7 +247,7 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 		if (other != node && is_about_to_join(other))
 			return true;
 	guard(spinlock_irq)(&node->set->lock);
-	return READ_ONCE(node->set->client.dead) ||
+	return READ_ONCE(node->set->client.dead) || must_end_command(node) ||
 	       dstb_core_may_lose(node->set->core, node->index, others) ||
 	       (node->life->obstructs >= OBSTRUCTS &&
 		dstb_core_has_quorum_without(node->set->core, node->index));
@@ -372,6 +391,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		dstb_node_flaps(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && remote)) || flaps;
 	hangs &= disk_ms >= DSTB_HUNG_MS || !node->ep->patient;
+	hangs |= must_end_command(node);
 	if (!remote) {
 		if (hangs || holds_up_closing(node))
 			lose_disk(node, reason, aborted);

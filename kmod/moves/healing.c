@@ -6,7 +6,7 @@
 
 #include "moves/moves.h"
 
-/* Computes the room that a pass would lack. Extents with too few copies ask for no pass. */
+/* Computes the room that a pass would lack. After a cancel, missing copies ask for no pass. */
 void dstb_healing_count_room(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;

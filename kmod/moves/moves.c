@@ -43,11 +43,11 @@ void dstb_moves_discard(struct dstb_moves *moves)
  */
 void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy)
 {
-	bool moving = dstb_moves_have(moves, DST_DISK_MOVING);
+	bool moving = dstb_pass_is_owed(moves);
 
 	dstb_pass_drop(moves);
-	if (!moving)
-		WRITE_ONCE(moves->left_out, 0);
+	WRITE_ONCE(moves->members->pass_rests, false);
+	WRITE_ONCE(moves->left_out, 0);
 	spin_lock_irq(&moves->lock);
 	moves->status = (struct dstb_move_status) { .total = moving ? to_copy : 0 };
 	moves->wanted = moving ? DSTB_PASS_ALL : DSTB_PASS_NONE;
@@ -102,11 +102,10 @@ static void reverify(struct dstb_members *members)
 static void request_due_work(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
-	bool too_few;
+	bool too_few = dstb_pass_lacks_copies(set);
+	bool rests = dstb_pass_is_owed(moves) && !dstb_pass_is_ordered(moves->members);
 
-	scoped_guard(spinlock_irq, &set->lock)
-		too_few = dstb_map_fewest(&set->map) < set->map.geo.copies;
-	if (needs_healing(set)) {
+	if (needs_healing(set) || (too_few && rests)) {
 		dstb_moves_want(moves, DSTB_PASS_HEAL);
 	} else if (too_few || has_left_slots(set)) {
 		atomic_set(&moves->recount, too_few);
@@ -200,7 +199,7 @@ void dstb_moves_start(struct dstb_moves *moves)
 	request_due_work(moves);
 	if (READ_ONCE(moves->members->wi->reverify))
 		dstb_resync_kick(moves->members->sync);
-	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
+	if (dstb_pass_is_owed(moves)) {
 		/* Its last batch has left slots, or has begun to fill some. */
 		dstb_moves_discard(moves);
 		dstb_moves_want(moves, DSTB_PASS_ALL);

@@ -122,7 +122,7 @@ struct dstb_move_status {
  * @mover:	lets the resync's worker run the pass
  * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
  * @batch:	with its plan and draft, while the pass has its turn in the worker; else NULL
- * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
+ * @left_out:	how many nodes were away during the operator's pass, or the last one that moved
  * @needs_width: an extent can heal only if the map gets room for one more holder
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
@@ -153,10 +153,10 @@ static inline struct dstb_moves *dstb_moves_of(const struct dstb_sync *sync)
 	return container_of(sync->mover, struct dstb_moves, mover);
 }
 
-/* Returns true if the superblock has one of these flags from DST_DISK_MOVING on. Any context. */
-static inline bool dstb_moves_have(const struct dstb_moves *moves, u32 mode)
+/* Returns true until the operator's pass is complete or cancelled, also while it rests. */
+static inline bool dstb_pass_is_owed(const struct dstb_moves *moves)
 {
-	return READ_ONCE(moves->members->super->mode) & mode;
+	return READ_ONCE(moves->members->super->mode) & DST_DISK_MOVING;
 }
 
 /* discard.c */
@@ -202,6 +202,7 @@ void dstb_moves_stop(struct dstb_moves *moves);
 void dstb_moves_exit(struct dstb_moves *moves);
 
 /* pass.c */
+bool dstb_pass_lacks_copies(struct dstb_node_set *set);
 u32 dstb_pass_count_away(struct dstb_node_set *set);
 enum dstb_urgency dstb_pass_urgency(struct dstb_sync *sync);
 enum dstb_step dstb_pass_step(struct dstb_moves *moves);

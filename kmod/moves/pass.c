@@ -153,6 +153,33 @@ u32 dstb_pass_count_away(struct dstb_node_set *set)
 	return away;
 }
 
+/* Returns true if some extent has fewer holders than the policy wants. Process context. */
+bool dstb_pass_lacks_copies(struct dstb_node_set *set)
+{
+	guard(spinlock_irq)(&set->lock);
+	return dstb_map_fewest(&set->map) < set->map.geo.copies;
+}
+
+static void note_left_out(struct dstb_moves *moves)
+{
+	WRITE_ONCE(moves->left_out,
+		   max(READ_ONCE(moves->left_out), dstb_pass_count_away(moves->members->set)));
+}
+
+/*
+ * The operator's pass is complete only if it has had all nodes, and no copy is missing. Until then
+ * the superblocks keep it, so that it also goes on after a restart or a failover.
+ */
+static void rest_or_complete(struct dstb_moves *moves)
+{
+	struct dstb_members *members = moves->members;
+
+	WRITE_ONCE(members->pass_rests, true);
+	if (!READ_ONCE(moves->left_out) && READ_ONCE(moves->wanted) != DSTB_PASS_ALL &&
+	    !dstb_pass_lacks_copies(members->set))
+		dstb_meta_call(members->set->meta_wq, end_command_fn, members);
+}
+
 static void finish(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
@@ -169,10 +196,10 @@ static void finish(struct dstb_moves *moves)
 	status = moves->status;
 	spin_unlock_irq(&moves->lock);
 	dstb_pass_drop(moves);
-	if (left || status.running || dstb_moves_have(moves, DST_DISK_MOVING))
-		WRITE_ONCE(moves->left_out, dstb_pass_count_away(set));
-	if (dstb_moves_have(moves, DST_DISK_MOVING))
-		dstb_meta_call(set->meta_wq, end_command_fn, moves->members);
+	if (left || status.running)
+		note_left_out(moves);
+	if (dstb_pass_is_owed(moves))
+		rest_or_complete(moves);
 	if (!status.running)
 		return;
 	pr_info("volume %s: a pass has moved %llu MiB%s%s\n", set->client.name,
@@ -232,7 +259,7 @@ static void postpone(struct dstb_moves *moves, u32 extent, struct dstb_node *nod
 		return;
 	}
 	/* Only the operator's pass waits. Another one follows in a minute. */
-	if (!dstb_moves_have(moves, DST_DISK_MOVING)) {
+	if (!dstb_pass_is_ordered(moves->members)) {
 		__clear_bit(extent, moves->pass->todo);
 		return;
 	}
@@ -261,7 +288,7 @@ static int plan_move(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 
 	/* Another pass follows in a minute, or when the nodes are back. */
 	if (from->written && dstb_nodes_access(set, extent, false)) {
-		if (dstb_moves_have(moves, DST_DISK_MOVING))
+		if (dstb_pass_is_ordered(moves->members))
 			scnprintf(moves->pass->wrong, sizeof(moves->pass->wrong),
 				  "extent %u stays, because no node with its data is there",
 				  extent);
@@ -490,7 +517,7 @@ static bool is_healing(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
 
-	return !dstb_moves_have(moves, DST_DISK_MOVING) ||
+	return !dstb_pass_is_ordered(moves->members) ||
 	       (has_lost_holder(set) && moves->pass->level < set->map.geo.copies);
 }
 
@@ -508,6 +535,8 @@ static bool begin_turn(struct dstb_moves *moves)
 		return false;
 	scoped_guard(spinlock_irq, &moves->lock)
 		swap(kind, moves->wanted);
+	if (kind == DSTB_PASS_ALL)
+		WRITE_ONCE(moves->members->pass_rests, false);
 	dstb_moves_describe(set, draft);
 	if (kind && extend(moves, draft, kind)) {
 		scoped_guard(spinlock_irq, &moves->lock)
@@ -576,6 +605,8 @@ enum dstb_step dstb_pass_step(struct dstb_moves *moves)
 	if ((!moves->batch && !begin_turn(moves)) || READ_ONCE(set->paused))
 		return DSTB_STEP_LATER;
 	found = run_batch(moves, moves->batch);
+	if (dstb_pass_is_ordered(moves->members))
+		note_left_out(moves);
 	if (found < 0)
 		return DSTB_STEP_LATER;
 	return found || READ_ONCE(sync->stop) ? DSTB_STEP_MORE : end_sweep(moves);

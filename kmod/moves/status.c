@@ -27,7 +27,7 @@ void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status
 {
 	spin_lock_irq(&moves->lock);
 	*status = moves->status;
-	status->running |= dstb_moves_have(moves, DST_DISK_MOVING);
+	status->running |= dstb_pass_is_ordered(moves->members);
 	status->zeroing = moves->workers &&
 			  READ_ONCE(moves->workers->background.active);
 	spin_unlock_irq(&moves->lock);

@@ -24,6 +24,7 @@
 #include <net/tcp.h>
 
 #include "lib/compat.h"
+#include "lib/message.h"
 #include "net/conn.h"
 #include "net/transport.h"
 
@@ -411,7 +412,7 @@ static void rx_tls_done(struct dstb_conn *conn, int ret)
 
 	WRITE_ONCE(conn->tls_bytes, max(tp->bytes_sent, tp->bytes_received));
 	if (ret < 0 && ret != -EAGAIN)
-		dstb_conn_fail(conn, "TLS connection lost (error %d)", -ret);
+		dstb_conn_fail(conn, "TLS connection lost (%s)", dstb_strerror(ret));
 }
 
 /* Receives under the socket lock. Returns true if the budget ran out, so data may be left. */
@@ -453,8 +454,8 @@ static bool rx_recvmsg(struct dstb_conn *conn)
 			break;
 		if (ret <= 0) {
 			dstb_conn_fail(conn,
-				       ret ? "connection lost (error %d)" : "closed by the peer",
-				       -ret);
+				       ret ? "connection lost (%s)" : "closed by the peer",
+				       dstb_strerror(ret));
 			break;
 		}
 		WRITE_ONCE(conn->rx_stamp, jiffies);
@@ -477,7 +478,7 @@ static void rx_check_end(struct dstb_conn *conn)
 	struct sock *sk = conn->sock->sk;
 
 	if (sk->sk_err)
-		dstb_conn_fail(conn, "connection lost (error %d)", sk->sk_err);
+		dstb_conn_fail(conn, "connection lost (%s)", dstb_strerror(-sk->sk_err));
 	else if (sk->sk_shutdown & RCV_SHUTDOWN || sk->sk_state == TCP_CLOSE)
 		dstb_conn_fail(conn, "closed by the peer");
 }
@@ -498,7 +499,7 @@ static void rx_work_fn(struct work_struct *work)
 		rx_header(conn);
 	more = conn->rx_mode != DSTB_RX_RECVMSG ? rx_read_sock(conn) : rx_recvmsg(conn);
 	if (!more && tx_error)
-		dstb_conn_fail(conn, "sending failed (error %d)", tx_error);
+		dstb_conn_fail(conn, "sending failed (%s)", dstb_strerror(-tx_error));
 	if (conn->rx_mode != DSTB_RX_RECVMSG) {
 		if (!more && !conn->rx_paused)
 			rx_check_end(conn);

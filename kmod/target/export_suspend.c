@@ -12,8 +12,10 @@
 #include <linux/blkdev.h>
 #include <linux/file.h>
 #include <linux/sched/signal.h>
+#include <linux/slab.h>
 
 #include "lib/event.h"
+#include "lib/work.h"
 #include "target/target.h"
 
 #define POLL_MS		200
@@ -77,21 +79,45 @@ static void wait_for_leave(struct dstb_export *exp)
 /* Ends the remaining sessions, and waits for their commands. Drops the lock while waiting. */
 static int end_sessions(struct dstb_export *exp)
 {
-	int err = 0;
+	long left = DSTB_COMMAND_WAIT;
 
 	if (must_wait(exp))
 		dstb_arbiter_end_all(&exp->arb, DST_WIRE_ESUSPENDED, "the export is suspended");
-	while (must_wait(exp) && !err) {
+	while (must_wait(exp) && left > 0) {
 		mutex_unlock(&dstb_target_lock);
-		err = wait_event_interruptible(exp->gone, !must_wait(exp));
+		left = wait_event_interruptible_timeout(exp->gone, !must_wait(exp), left);
 		mutex_lock(&dstb_target_lock);
 	}
-	return err;
+	if (left > 0)
+		return 0;
+	return left ? -EINTR : -EINPROGRESS;
 }
 
 static bool has_cache(const struct dstb_export *exp)
 {
 	return !exp->arb.config.read_only && exp->bdev && bdev_write_cache(exp->bdev);
+}
+
+/* A flush, which may outlast the command if the disk hangs. */
+struct flush {
+	refcount_t refs; /* one for the worker, one for the command */
+	struct file *file;
+	int err;
+};
+
+static void flush_put(struct flush *flush)
+{
+	if (refcount_dec_and_test(&flush->refs))
+		kfree(flush);
+}
+
+static void flush_fn(void *arg)
+{
+	struct flush *flush = arg;
+
+	flush->err = blkdev_issue_flush(file_bdev(flush->file));
+	fput(flush->file);
+	flush_put(flush);
 }
 
 /*
@@ -101,17 +127,19 @@ static bool has_cache(const struct dstb_export *exp)
  */
 static int flush_device(struct dstb_export *exp)
 {
-	struct file *file;
+	struct flush *flush;
 	int err;
 
 	if (!has_cache(exp))
 		return 0;
+	flush = kzalloc(sizeof(*flush), GFP_NOIO | __GFP_NOFAIL);
+	refcount_set(&flush->refs, 2);
 	exp->step = DSTB_SUSPEND_FLUSHING;
-	file = get_file(exp->bdev_file);
+	flush->file = get_file(exp->bdev_file);
 	mutex_unlock(&dstb_target_lock);
-	err = blkdev_issue_flush(file_bdev(file));
+	err = dstb_run_killable(exp->net, flush_fn, flush, NULL) ? -ETIMEDOUT : flush->err;
+	flush_put(flush);
 	mutex_lock(&dstb_target_lock);
-	fput(file);
 	exp->step = DSTB_SUSPEND_WAITING;
 	wake_up_all(&exp->gone);
 	if (err)
@@ -144,13 +172,13 @@ static int suspend(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 		return dstb_error(errmsg, -ECANCELED, "export '%s' was resumed meanwhile", name);
 	if (err)
 		dstb_set_error_msg(errmsg,
-				   "interrupted: export '%s' is suspended, but its device is still busy",
-				   name);
+				   "%s: export '%s' is suspended, but its device is still busy",
+				   err == -EINTR ? "interrupted" : "timed out", name);
 	if (flush_err)
 		dstb_set_error_msg(errmsg,
 				   "export '%s' is suspended, but can't be flushed: %s",
 				   name, dstb_strerror(flush_err));
-	return err ? -EINTR : flush_err;
+	return err ?: flush_err;
 }
 
 /**
@@ -159,9 +187,9 @@ static int suspend(struct dstb_export *exp, struct dstb_errmsg *errmsg)
  * @name:	name of the export
  * @errmsg:	gets the error message
  *
- * Context: process; sleeps until the device is idle. A signal ends the wait.
+ * Context: process; sleeps until the device is idle. A signal or a time limit ends the wait.
  * Return: 0, -ENOENT, -EALREADY, -EBUSY if it is being resumed, -ECANCELED if it was resumed
- * meanwhile. After -EINTR or an error of the flush, the export is suspended nevertheless.
+ * meanwhile. After -EINTR, -EINPROGRESS or an error of the flush, it is suspended nevertheless.
  */
 int dstb_export_suspend(struct net *net, const char *name, struct dstb_errmsg *errmsg)
 {

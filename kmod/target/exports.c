@@ -43,7 +43,8 @@ static int open_device(struct dstb_export *exp, void *holder, struct dstb_errmsg
 					   "%s is not a block device. dst-serve can export a file",
 					   cfg->path);
 		else
-			dstb_set_error_msg(errmsg, "can't open %s (error %d)", cfg->path, -err);
+			dstb_set_error_msg(errmsg, "can't open %s (%s)", cfg->path,
+					   dstb_strerror(err));
 		return err;
 	}
 	exp->bdev_file = file;
@@ -418,7 +419,7 @@ static void remove_fn(void *arg)
  * @errmsg:	gets the error message
  *
  * Context: process; sleeps until the device is idle. A fatal signal ends the wait, not the removal.
- * Return: 0, -ENOENT, or -EINTR.
+ * Return: 0, -ENOENT, -EINTR, or -EINPROGRESS if that takes too long.
  */
 int dstb_export_remove(struct net *net, const char *name, struct dstb_errmsg *errmsg)
 {
@@ -431,7 +432,7 @@ int dstb_export_remove(struct net *net, const char *name, struct dstb_errmsg *er
 		kref_get(&exp->kref);
 	}
 	mutex_unlock(&dstb_target_lock);
-	return exp ? dstb_run_killable(net, remove_fn, exp) : -ENOENT;
+	return exp ? dstb_run_killable(net, remove_fn, exp, errmsg) : -ENOENT;
 }
 
 /**

@@ -217,7 +217,7 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 		return err;
 	*number = dstb_table_free_number(vol);
 	err = add_node(vol, cfg, NULL, overwrite, effect, errmsg);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err;
 }
 
@@ -429,7 +429,7 @@ static bool is_being_emptied(const struct dstb_node *node)
 {
 	return node->config.leaving && dstb_node_serves_all(node) &&
 	       READ_ONCE(node->set->map.used[node->index]) &&
-	       dstb_moves_have(&dstb_volume_of(&node->set->client)->moves, DST_DISK_MOVING);
+	       dstb_pass_is_ordered(dstb_members_of(node->set));
 }
 
 /*
@@ -482,7 +482,7 @@ int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *ef
 	err = PTR_ERR_OR_ZERO(c.leaves) ?: dstb_change_check(&c) ?:
 	      remove_node(&c, !effect->accept_loss && !read_other_copies(&c));
 	err = dstb_change_end(&c, err);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err;
 }
 
@@ -582,13 +582,13 @@ void dstb_layout_work_fn(struct work_struct *work)
 
 	if (!percpu_ref_tryget_live(&vol->users))
 		return;
-	mutex_lock(&vol->control_lock);
+	dstb_volume_lock(vol, NULL);
 	dstb_volume_show_size(vol);
 	if (!READ_ONCE(vol->set.quiesced)) {
 		remove_if_empty(vol);
 		if (READ_ONCE(vol->moves.needs_width))
 			dstb_volume_widen(vol);
 	}
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	percpu_ref_put(&vol->users);
 }

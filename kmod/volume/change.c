@@ -196,6 +196,8 @@ static int apply_change(struct dstb_change *c)
 		super->nodes[c->witness->index].zone = c->zone;
 		WRITE_ONCE(c->witness->config.zone, c->zone);
 	}
+	if (c->joins)
+		dstb_locations_note_new(c->joins);
 	if (c->leaves)
 		dstb_resync_drop_repairs(c->vol->members.sync, c->leaves);
 	c->made = true;

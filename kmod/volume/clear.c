@@ -88,7 +88,7 @@ static int clear_lost(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 		dstb_meta_call(vol->set.meta_wq, clear_fn, &job);
 		dstb_resync_resume(vol->members.sync);
 	}
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err ?: job.err;
 }
 

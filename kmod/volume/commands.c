@@ -50,7 +50,7 @@ int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 {
 	struct dstb_node *node;
 
-	guard(mutex)(&vol->control_lock);
+	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
@@ -59,8 +59,11 @@ int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 	if (dstb_failover_check_suspend(node, errmsg))
 		return -EBUSY;
 	dstb_hot_cool(&vol->wi);
-	dstb_life_suspend(node);
-	return 0;
+	if (!dstb_life_suspend(node, NULL))
+		return 0;
+	return dstb_error(errmsg, -EINPROGRESS,
+			  "node %u is suspended, but its disk hangs. It is flushed and closed when it answers",
+			  number);
 }
 
 /* Looks the path up again, because the device number may have changed. */
@@ -83,13 +86,13 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 {
 	struct dstb_node *node;
 
-	guard(mutex)(&vol->control_lock);
+	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	/* The last copy stays in service although its disk fails. It may need a new open. */
 	if (dstb_node_is_ready(node) && READ_ONCE(node->disk.failing))
-		dstb_life_suspend(node);
+		dstb_life_suspend(node, NULL);
 	if (dstb_node_is_ready(node) && dstb_node_wants_replacement(node)) {
 		dstb_assessment_reset(node);
 		return 0;
@@ -170,7 +173,7 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 {
 	struct dstb_node *node;
 
-	guard(mutex)(&vol->control_lock);
+	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
@@ -194,12 +197,23 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 
 /* ---- volumes ---- */
 
-/* Takes the control_lock. The wait is interruptible, because its holder may wait for a disk. */
+/*
+ * Takes the control_lock for a command. The watch then ends its waits for a disk that hangs. Fails
+ * only after a signal, so never in a worker.
+ */
 int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
-	if (!mutex_lock_interruptible(&vol->control_lock))
-		return 0;
-	return dstb_error(errmsg, -EINTR, "interrupted while waiting for another command");
+	if (mutex_lock_interruptible(&vol->control_lock))
+		return dstb_error(errmsg, -EINTR, "interrupted while waiting for another command");
+	WRITE_ONCE(vol->members.command_since, jiffies);
+	rcu_assign_pointer(vol->members.command, current);
+	return 0;
+}
+
+void dstb_volume_unlock(struct dstb_volume *vol)
+{
+	RCU_INIT_POINTER(vol->members.command, NULL);
+	mutex_unlock(&vol->control_lock);
 }
 
 /*

@@ -104,9 +104,30 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 	}
 }
 
+/*
+ * A trusted disk may have missed changes of the members. The copies that it names are trusted, too,
+ * and know the rest. The location counts, because any node can claim the id of a copy.
+ */
+static void trust_copies(struct net *net, struct dstb_volume_config *cfg,
+			 const struct dstb_super *const *supers, const struct dstb_super *super)
+{
+	const struct dstb_record *record = &super->label.record;
+	struct dstb_node_config *node;
+	const struct dstb_super *there;
+	u32 i;
+
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
+		node = super->nodes[i].location.transport ?
+		       find_at(net, cfg, &super->nodes[i].location) : NULL;
+		there = node ? supers[node - cfg->nodes] : NULL;
+		if (there && there->label.id == record->entries[i].id)
+			node->settings.trusted = true;
+	}
+}
+
 /**
  * dstb_identify_nodes() - give each known node the id of the member that is there, or is expected
- *		there
+ *		there, and note which ones are trusted
  * @net:	as for dstb_discover()
  * @cfg:	the known nodes
  * @supers:	as for dstb_discover()
@@ -128,9 +149,14 @@ void dstb_identify_nodes(struct net *net, struct dstb_volume_config *cfg,
 		if (node && !is_found(supers, cfg->nr_nodes, id))
 			node->id = id;
 	}
-	for (i = 0; i < cfg->nr_nodes; i++)
-		if (supers[i])
-			cfg->nodes[i].id = supers[i]->label.id;
+	for (i = 0; i < cfg->nr_nodes; i++) {
+		if (!supers[i])
+			continue;
+		node = &cfg->nodes[i];
+		node->id = supers[i]->label.id;
+		if (node->at.path[0] || node->settings.trusted)
+			trust_copies(net, cfg, supers, supers[i]);
+	}
 }
 
 /**

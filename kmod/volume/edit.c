@@ -169,7 +169,7 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 	if (!err && !effect->dry_run && edit->settings.given & BIT(DST_SET_ROLLBACK))
 		WRITE_ONCE(vol->set.client.sole_opener, dstb_process_id());
 	dstb_volume_rescan(vol);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err;
 }
 
@@ -231,6 +231,6 @@ int dstb_node_configure(struct dstb_volume *vol, u32 number, const u32 *zone,
 	node = dstb_node_of(vol, number, errmsg);
 	err = PTR_ERR_OR_ZERO(node) ?: configure(&c, node, zone, weight) ?: dstb_change_commit(&c);
 	err = dstb_change_end(&c, err);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err;
 }

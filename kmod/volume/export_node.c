@@ -73,12 +73,14 @@ static void commit_fn(void *members)
 
 static int enter_export(struct relocation *r, struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
-	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
-	unsigned int noio = memalloc_noio_save();
 	struct dstb_node *node = r->node;
-	int err;
+	int err = dstb_link_settle(node, errmsg);
+	unsigned int noio;
 
-	dstb_link_wait_for_disk(node);
+	if (err)
+		return err;
+	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
+	noio = memalloc_noio_save();
 	mutex_lock(&node->life->lock);
 	err = dstb_endpoint_enter_export(node->ep, exp, errmsg);
 	if (!err) {
@@ -168,7 +170,7 @@ int dstb_export_disk(struct net *net, const struct dstb_export_config *cfg,
 	err = dstb_volume_lock(vol, errmsg);
 	if (!err) {
 		err = export_node(vol, dev, cfg, errmsg);
-		mutex_unlock(&vol->control_lock);
+		dstb_volume_unlock(vol);
 	}
 	percpu_ref_put(&vol->users);
 	dstb_volume_put(vol);

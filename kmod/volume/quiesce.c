@@ -195,7 +195,7 @@ int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_quiesce_point *poin
 	err = check_copies(vol, errmsg) ?: hold_writes(vol, errmsg);
 	if (!err)
 		dstb_meta_call(vol->set.meta_wq, quiesce_fn, &call);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err ?: call.err;
 }
 

@@ -61,7 +61,7 @@ int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect 
 	dstb_change_begin(&c, vol, effect, errmsg);
 	err = dstb_change_draft(&c) ?: (end ? cancel(&c) : start(&c)) ?: dstb_change_commit(&c);
 	err = dstb_change_end(&c, err);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err;
 }
 

@@ -158,7 +158,7 @@ int dstb_relayout_assign(struct dstb_change *c)
 	return missing ? report_too_small(c, missing) : 0;
 }
 
-/* Tries a pass on the new map. If it would succeed and move anything, it follows the switch. */
+/* Tries a pass on the new map. It follows the switch if it would move anything, or must add copies. */
 int dstb_relayout_plan_pass(struct dstb_change *c)
 {
 	struct dstb_forecast forecast;
@@ -168,7 +168,7 @@ int dstb_relayout_plan_pass(struct dstb_change *c)
 	if (err)
 		return err;
 	c->effect->to_copy += forecast.to_copy;
-	if (forecast.moves)
+	if (forecast.moves || dstb_map_fewest(c->map) < c->map->geo.copies)
 		c->moving = true;
 	err = dstb_forecast_check(&forecast, c->draft, &c->map->geo, c->errmsg);
 	if (err == -ENOSPC && c->added != DSTB_NO_NODE)

@@ -43,7 +43,8 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
 static bool try_relocate(struct dstb_node *node, const struct dstb_location *to)
 {
-	dstb_link_wait_for_disk(node);
+	if (dstb_link_settle(node, NULL))
+		return false;
 	guard(mutex)(&node->life->lock);
 	if (dstb_node_is_up(node) || READ_ONCE(node->set->client.dead) ||
 	    !dstb_relocate_if_own(node, to))
@@ -55,7 +56,8 @@ static bool try_relocate(struct dstb_node *node, const struct dstb_location *to)
 /* An idle volume notices only with the next heartbeat that a disk was pulled out. */
 static bool is_pulled_out(struct dstb_node *node)
 {
-	dstb_link_wait_for_disk(node);
+	if (dstb_link_settle(node, NULL))
+		return false;
 	guard(mutex)(&node->life->lock);
 	return node->ep->local.bdev && test_bit(GD_DEAD, &node->ep->local.bdev->bd_disk->state);
 }
@@ -78,8 +80,9 @@ static int replace_location(struct dstb_node *node, const struct dstb_location *
 	/* The last copy stays in service even if its disk fails. A heartbeat finds that out. */
 	if (dstb_node_is_ready(node) && strcmp(node->ep->at.path, cfg->path))
 		dstb_heartbeat_all(node->set);
-	if (dstb_node_is_up(node) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))
-		dstb_life_suspend(node);
+	if (dstb_node_is_up(node) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)) &&
+	    dstb_life_suspend(node, errmsg))
+		return -EBUSY;
 	if (dstb_node_is_up(node))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", node->number);
 	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, errmsg);
@@ -167,7 +170,6 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 	err = give_up_node(node, errmsg);
 	if (err)
 		return err;
-	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
 	dstb_relocate(node, cfg);
 	/* Never end the session of another writer, even if the volume was taken over. */
@@ -208,7 +210,7 @@ int dstb_node_replace(struct dstb_volume *vol, u32 number,
 	struct dstb_node *node;
 	int err;
 
-	guard(mutex)(&vol->control_lock);
+	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);

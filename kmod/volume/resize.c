@@ -117,11 +117,13 @@ static int measure_remote(struct dstb_node *node, struct dstb_errmsg *errmsg)
 /* Updates node->ep->disk.size. */
 static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
-	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
-	unsigned int noio = memalloc_noio_save();
-	int err = 0;
+	int err = dstb_link_settle(node, errmsg);
+	unsigned int noio;
 
-	dstb_link_wait_for_disk(node);
+	if (err)
+		return err;
+	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
+	noio = memalloc_noio_save();
 	mutex_lock(&node->life->lock);
 	if (!node->ep->at.path[0])
 		err = measure_remote(node, errmsg);
@@ -565,7 +567,7 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink, bool 
 	err = effect->dry_run || !any_write_behind(&vol->set) ? resize(z) : resize_in_sync(z);
 	dstb_write_behind_postpone(&vol->members, false);
 	err = dstb_change_end(&z->c, err);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	for (i = 0; i < NR_BITMAPS; i++)
 		vfree(z->bitmaps[i]);
 	for (i = 0; i < DSTB_MAX_NODES; i++)

@@ -96,7 +96,7 @@ void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_setti
 	dstb_nodes_kick_commit(set);
 	dstb_resync_kick(vol->members.sync);
 	if (READ_ONCE(vol->path.quorum) && !READ_ONCE(set->client.dead))
-		wait_var_event_timeout(&vol->members.stored, are_stored(vol), STORE_WAIT);
+		dstb_wait_var(&vol->members.stored, are_stored(vol), TASK_KILLABLE, STORE_WAIT);
 	for (i = 0; i < set->nr_nodes; i++) {
 		if (new->of[DST_SET_NO_WAIT] > old.of[DST_SET_NO_WAIT] &&
 		    dstb_node_is_needed(set->nodes[i]))

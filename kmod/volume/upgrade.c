@@ -54,6 +54,6 @@ int dstb_volume_upgrade(struct dstb_volume *vol, struct dstb_effect *effect,
 		err = check_machines(&c) ?: dstb_change_commit(&c);
 	}
 	err = dstb_change_end(&c, err);
-	mutex_unlock(&vol->control_lock);
+	dstb_volume_unlock(vol);
 	return err;
 }

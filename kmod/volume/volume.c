@@ -630,9 +630,12 @@ static void escalate_fn(void *arg)
 /* Applies force to the stop of another task, and waits some seconds for its end. */
 static int force_stop(struct net *net, struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
+	int err;
+
 	kref_get(&vol->kref);
-	if (dstb_run_killable(net, escalate_fn, vol))
-		return -EINTR;
+	err = dstb_run_killable(net, escalate_fn, vol, errmsg);
+	if (err)
+		return err;
 	if (wait_for_completion_killable_timeout(&vol->stopped, 10 * HZ) > 0)
 		return 0;
 	return dstb_error(errmsg, -EINPROGRESS,
@@ -671,7 +674,7 @@ static void stop_fn(void *arg)
  * @errmsg:	gets the error message
  *
  * Context: process; waits for the I/O on local disks. If the caller is killed, the stop goes on.
- * Return: 0, -ENOENT, -EBUSY, -EINTR; -EINPROGRESS if @force was applied to a stop that goes on.
+ * Return: 0, -ENOENT, -EBUSY, -EINTR; -EINPROGRESS if the stop goes on, but takes too long.
  */
 int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_errmsg *errmsg)
 {
@@ -684,7 +687,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_
 	if (!err) {
 		vol->stop = force ? DSTB_STOP_FORCE : DSTB_STOP_CLEAN;
 		kref_get(&vol->kref);
-		err = dstb_run_killable(net, stop_fn, vol);
+		err = dstb_run_killable(net, stop_fn, vol, errmsg);
 	} else if (err == -EINPROGRESS) {
 		err = force_stop(net, vol, errmsg);
 	}

@@ -311,8 +311,8 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 
 /*
  * Returns the weight of the locations that node @i names, among @nr known nodes. A disk of this
- * machine is trusted alone, as is a node that this machine has saved as a copy. Any other node
- * needs a second one that agrees, unless there are only two.
+ * machine is trusted alone, as is a node that this machine has saved as a copy, or that a trusted
+ * node names as one. Any other node needs a second one that agrees, unless there are only two.
  */
 static inline u32 dstb_trust_of(const struct dstb_volume_config *cfg, u32 nr, u32 i)
 {
@@ -373,6 +373,9 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 		      struct dstb_errmsg *errmsg);
 int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
+void dstb_volume_unlock(struct dstb_volume *vol);
+/* Only for commands that run in a worker. */
+DEFINE_GUARD(dstb_job, struct dstb_volume *, dstb_volume_lock(_T, NULL), dstb_volume_unlock(_T))
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_scrub(struct dstb_volume *vol, struct dstb_scrub_order *order, u32 source,

@@ -212,12 +212,12 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear
 	refused "'/dev/nosuch': No such file or directory" dstctl volume create v --policy linear "$a" /dev/nosuch
-	refused 'node 1: /dev/null is not a block device' dstctl volume create v --policy linear "$a" /dev/null
-	refused 'node 1: /etc is not a block device' dstctl volume create v --policy linear "$a" /etc
+	refused '/dev/null is not a block device' dstctl volume create v --policy linear "$a" /dev/null
+	refused '/etc is not a block device' dstctl volume create v --policy linear "$a" /etc
 	truncate -s 8M "$BATS_TEST_TMPDIR/file"
-	refused "node 0: .*/file is not a block device" dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/file"
+	refused ".*/file is not a block device" dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/file"
 	mknod "$BATS_TEST_TMPDIR/gone" b 240 7
-	refused 'node 0: .*/gone does not exist' dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/gone"
+	refused '.*/gone does not exist' dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/gone"
 	usage 'missing argument NODE' dstctl volume create v --policy linear
 	nothing_made
 }
@@ -227,10 +227,10 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8) b=$(disk b 64)
 	policies linear
 	volume u --policy linear "$a"
-	refused "node 0: $a is busy: something else uses it" dstctl volume create v --policy linear "$a"
+	refused "$a is busy: something else uses it" dstctl volume create v --policy linear "$a"
 	mkfs.ext4 -q "$b"
 	mounted "$b" "$BATS_TEST_TMPDIR/mnt"
-	refused "node 0: $b is busy: something else uses it" dstctl volume create v --policy linear "$b"
+	refused "$b is busy: something else uses it" dstctl volume create v --policy linear "$b"
 	exported e /dev/dst/u
 	refused "/dev/dst/u is busy: it is exported. Give it as export:e" dstctl volume create v --policy linear /dev/dst/u
 }
@@ -240,7 +240,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear
 	blockdev --setro "$a"
-	refused "node 0(:.*|) is read-only" dstctl volume create v --policy linear "$a"
+	refused "$a is read-only" dstctl volume create v --policy linear "$a"
 	nothing_made
 }
 

@@ -128,7 +128,7 @@ has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and
 	witness_move_outlasts machine evacuate w --to c
 }
 
-@test "the status says how to remove a new witness whose address died with the primary" {
+@test "the next primary finds a new witness, although the old primary died while it added it" {
 	pools a b c w
 	pair
 	echo 1000 > "/sys/kernel/debug/dst/faults/$(basename "$(device a)")/commit_before_ms"
@@ -141,8 +141,6 @@ has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and
 	restore a
 	sleep 30
 	on b node replace v 2 --on c
-	tells b 'dstctl node remove v 3'
-	on b node remove v 3
 	all_well a b c
 }
 
