@@ -35,9 +35,7 @@ def complete_advice(problem, command):
     for volume in volumes:
         if node and volume.name == node[1] and volume.find_primary():
             for machine in volume.roles:
-                number = volume.node_on(machine)
-                # Without a number, the volume has no address for this machine.
-                if number is None or (number == int(node[2]) and not volume.copy_on(machine)):
+                if not volume.copy_on(machine) and volume.node_on(machine) == int(node[2]):
                     return command.replace("MACHINE", machine.name)
     if re.search("[A-Z]{3}|^status", command) or problem["code"] == "primary-lost":
         return None

@@ -10,7 +10,7 @@
 #define FIRST_SIZE 8 /* MiB, and so extents */
 #define LARGEST 24 /* the volume does not grow beyond so many MiB */
 
-bool pass_given_up;
+bool pass_cancelled, pass_ever_cancelled;
 
 /* A policy with its parameter "copies", or 0 if it has none. */
 static const struct plan {
@@ -403,6 +403,7 @@ void pass_goes_on(struct event *e)
 bool pass_is_cancelled(struct event *e)
 {
 	say("%u: the pass is cancelled", e->id);
-	pass_given_up = true;
+	pass_cancelled = true;
+	pass_ever_cancelled = true;
 	return on_home(REBALANCE, volume_rebalance, true);
 }

@@ -239,7 +239,7 @@ static void tend_until_in_sync(bool may_end)
 		repair_distant(true);
 		repair_pass();
 	}
-	pass_given_up &= !volume.status.there;
+	pass_cancelled &= !volume.status.there;
 	volume.idle--;
 }
 

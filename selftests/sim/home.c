@@ -217,22 +217,6 @@ static bool has_news(const struct status *status, const struct status *old)
 	       (status->info.generation != old->info.generation && (!parity.data || commits++ < 2));
 }
 
-/*
- * A pass may end with extents that lack new copies, because a node is away. DST follows it up only
- * until the volume restarts. From then on, the status advises a rebalance.
- */
-static void watch_pass(const struct status *status)
-{
-	static bool incomplete;
-
-	if (!status->there)
-		pass_given_up |= incomplete;
-	else if (status->info.state == DST_VOLUME_STATE_ACTIVE)
-		incomplete = false;
-	else
-		incomplete |= status->has_move_reason && !status->info.moving;
-}
-
 static void read_status(void)
 {
 	unsigned int m = (unsigned int)volume.home;
@@ -243,7 +227,6 @@ static void read_status(void)
 	if (has_news(&status, old))
 		volume.changed = now();
 	read_write_behind(&status, old);
-	watch_pass(&status);
 	*old = status;
 	if (status.there)
 		read_members(&status);

@@ -49,7 +49,7 @@ static void repair_node(unsigned int i, bool all)
 
 	if (all && rejected && volume.status.rejections[i] == DST_REJECTION_SPLIT_BRAIN) {
 		operator_does(m, "node resolve", node_resolve, i, 0);
-	} else if (all && (rejected || volume.unplaced & BIT(disk))) {
+	} else if (all && (rejected || (ruined && volume.unplaced & BIT(disk)))) {
 		if (operator_runs(CHANGE))
 			return;
 		say("node %u is replaced by disk %u", i, disk);
@@ -86,15 +86,21 @@ void repair_nodes(bool all)
 }
 
 /* Like an operator who buys larger disks, if the pass needs them. */
-static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned int unused)
+static int make_room(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
-	int err = was_stuck ? -ENOSPC : volume_rebalance(dst, 0, 0);
+	(void)a;
+	(void)b;
+	disks_enlarge();
+	return volume_resize(dst, (unsigned int)(volume.status.info.size >> 20), 0);
+}
 
-	(void)unused;
+static int begin_pass_again(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	int err = volume_rebalance(dst, 0, 0);
+
 	if (err != -ENOSPC)
 		return err;
-	disks_enlarge();
-	volume_resize(dst, (unsigned int)(volume.status.info.size >> 20), 0);
+	make_room(dst, a, b);
 	return volume_rebalance(dst, 0, 0);
 }
 
@@ -145,8 +151,8 @@ void repair_pass(void)
 	const struct status *status = &volume.status;
 	bool ended = !status->info.moving && status->complete == volume_members();
 	bool unfinished = status->leaving || status->info.state == DST_VOLUME_STATE_DEGRADED;
-	static bool was_stuck;
 	static double last;
+	bool again;
 
 	if (!status->there || now() < last + 10 || operator_busy())
 		return;
@@ -157,14 +163,13 @@ void repair_pass(void)
 		operator_does((unsigned int)volume.home, CHANGE, set_param, SYNCHRONOUS, 0);
 		return;
 	}
-	was_stuck &= now() < last + 30;
-	if (!(volume.moves && ended && unfinished &&
-	      (pass_given_up || status->has_move_reason || oracle_excuse())))
+	/* After a loss, the volume may have gone back to a record from the time of a cancel. */
+	again = pass_cancelled || (pass_ever_cancelled && oracle_excuse());
+	if (!volume.moves || !ended || !unfinished || !(again || status->info.no_room))
 		return;
 	last = now();
 	oracle_change();
-	operator_does((unsigned int)volume.home, CHANGE, finish_pass, was_stuck, 0);
-	was_stuck = true;
+	operator_does((unsigned int)volume.home, CHANGE, again ? begin_pass_again : make_room, 0, 0);
 }
 
 /* A primary needs an export of its own module. Without one, the requests of standbys wait. */

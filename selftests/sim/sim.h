@@ -135,7 +135,6 @@ struct status {
 	bool there; /* not on a standby */
 	struct dst_volume_info info; /* without the strings */
 	char policy[16];
-	bool has_move_reason;
 	bool pass_needs_sync;
 	unsigned int nr_nodes;
 	unsigned int numbers[MAX_DISKS];
@@ -541,8 +540,8 @@ unsigned int oracle_holding_reads(void); /* local disks that hang: DST can't tak
 command_fn node_replace;
 /* Resumes nodes. With @all, also replaces those that are destroyed. Call this often. */
 void repair_nodes(bool all);
-/* Lets a pass go on that was cancelled, or lacks room. Call this often. */
 bool repair_random_policy(void);
+/* Begins a cancelled pass again, and enlarges the disks if one lacks room. Call this often. */
 void repair_pass(void);
 /* Makes the volume wait for a distant copy, which never gets fast; or takes that back. */
 void repair_distant(bool wait);
@@ -623,7 +622,8 @@ bool on_home(const char *what, command_fn *fn, unsigned int a);
 
 /* ---- change.c: events that change the members, the size or the policy ---- */
 
-extern bool pass_given_up; /* by the operator or by DST, since the volume was last complete */
+extern bool pass_cancelled; /* by the operator, since the volume was last complete */
+extern bool pass_ever_cancelled;
 
 /* Draws the nodes and the policy of a scenario with moves, or with write-behind copies. */
 void change_draw(u64 seed);

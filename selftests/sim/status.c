@@ -17,8 +17,7 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 			(!info->attached || info->has_primary);
 	status->info = *info;
 	snprintf(status->policy, sizeof(status->policy), "%s", info->policy ?: "");
-	status->has_move_reason = info->move_reason && *info->move_reason;
-	status->pass_needs_sync = status->has_move_reason && strstr(info->move_reason, "sync=1");
+	status->pass_needs_sync = info->move_reason && strstr(info->move_reason, "sync=1");
 	return 0;
 }
 

@@ -354,8 +354,6 @@ static void demand_copies(void)
 			dstctl_or_discard(false, "volume resize v --size %llu",
 					  (u64)view.info.size);
 		}
-		if (tries || !view.info.moving)
-			dstctl_or_discard(false, "volume rebalance v");
 		for (limit = now() + 90; now() < limit && !has_all_copies();)
 			load_run(1);
 		demand_nodes();
