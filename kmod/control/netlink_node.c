@@ -186,17 +186,29 @@ static void job_put(struct node_job *job)
 		kfree(job);
 }
 
+static int change_node(struct node_job *job)
+{
+	int err = dstb_volume_lock(job->vol, &job->errmsg);
+
+	if (err)
+		return err;
+	if (job->change)
+		err = job->change(job->vol, job->number, &job->errmsg);
+	else
+		err = dstb_node_replace(job->vol, job->number, &job->cfg.at, job->accept,
+					&job->effect, &job->errmsg);
+	dstb_volume_unlock(job->vol);
+	return err;
+}
+
 static void job_fn(void *arg)
 {
 	struct node_job *job = arg;
 
-	if (job->change)
-		job->err = job->change(job->vol, job->number, &job->errmsg);
-	else if (job->cmd == DST_CMD_NODE_REMOVE)
+	if (job->cmd == DST_CMD_NODE_REMOVE)
 		job->err = dstb_node_remove(job->vol, job->number, &job->effect, &job->errmsg);
 	else
-		job->err = dstb_node_replace(job->vol, job->number, &job->cfg.at, job->accept,
-					     &job->effect, &job->errmsg);
+		job->err = change_node(job);
 	dstb_netlink_put_volume(job->vol);
 	job_put(job);
 }

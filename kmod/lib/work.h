@@ -10,7 +10,7 @@
 
 #include "lib/message.h"
 
-#define DSTB_COMMAND_WAIT	(120 * HZ)	/* for a step of a command that goes on without it */
+#define DSTB_COMMAND_WAIT	(120 * HZ)	/* for a step that goes on without its command */
 
 #include "lib/guard.h"
 

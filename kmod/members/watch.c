@@ -217,8 +217,8 @@ static bool is_about_to_join(const struct dstb_node *node)
 }
 
 /*
- * A command may wait for the metadata of any node, and can't leave that I/O behind. So its wait ends
- * only if the node loses its link. Needs RCU.
+ * A command may wait for the metadata of any node, and can't leave that I/O behind. So its wait
+ * ends only if the node loses its link. Needs RCU.
  */
 static bool must_end_command(const struct dstb_node *node)
 {

@@ -9,7 +9,7 @@
  * A node whose extents need other holders first is only marked as leaving. A work item removes it
  * when they have them.
  *
- * Both commands hold the control_lock for as long as the disks take. Adding can be interrupted. It
+ * Both commands hold the control_lock until they have ended. Adding can be interrupted. It
  * runs in the netlink handler, which blocks the registration of generic netlink families. Removing
  * runs in a worker.
  */

@@ -42,7 +42,7 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct dstb_
  * Waits for the I/O of the node, and closes it. The last copy is flushed first, and requests then
  * wait for it.
  *
- * Context: process, may sleep.
+ * Context: process, after dstb_volume_lock(). May sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_suspend(struct dstb_volume *vol, u32 number,
@@ -50,7 +50,6 @@ int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 {
 	struct dstb_node *node;
 
-	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
@@ -78,7 +77,7 @@ static void refresh_dev(struct dstb_node *node)
  * @number:	of the node
  * @errmsg:	gets the error message
  *
- * Context: process, may sleep.
+ * Context: process, after dstb_volume_lock(). May sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_resume(struct dstb_volume *vol, u32 number,
@@ -86,7 +85,6 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 {
 	struct dstb_node *node;
 
-	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
@@ -165,7 +163,7 @@ static int check_not_fenced(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
  * @number:	of the node
  * @errmsg:	gets the error message
  *
- * Context: process, may sleep.
+ * Context: process, after dstb_volume_lock(). May sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_resolve(struct dstb_volume *vol, u32 number,
@@ -173,7 +171,6 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 {
 	struct dstb_node *node;
 
-	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);

@@ -158,7 +158,7 @@ int dstb_relayout_assign(struct dstb_change *c)
 	return missing ? report_too_small(c, missing) : 0;
 }
 
-/* Tries a pass on the new map. It follows the switch if it would move anything, or must add copies. */
+/* Tries a pass on the new map. It follows the switch if it has moves, or copies are missing. */
 int dstb_relayout_plan_pass(struct dstb_change *c)
 {
 	struct dstb_forecast forecast;

@@ -199,7 +199,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
  * After a failure the node keeps its old disk, except with -EINPROGRESS. A witness may have got a
  * successor, and then @errmsg says so.
  *
- * Context: process, may sleep.
+ * Context: process, after dstb_volume_lock(). May sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_replace(struct dstb_volume *vol, u32 number,
@@ -210,7 +210,6 @@ int dstb_node_replace(struct dstb_volume *vol, u32 number,
 	struct dstb_node *node;
 	int err;
 
-	guard(dstb_job)(vol);
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);

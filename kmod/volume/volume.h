@@ -374,8 +374,6 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 		      struct dstb_errmsg *errmsg);
 int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 void dstb_volume_unlock(struct dstb_volume *vol);
-/* Only for commands that run in a worker. */
-DEFINE_GUARD(dstb_job, struct dstb_volume *, dstb_volume_lock(_T, NULL), dstb_volume_unlock(_T))
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_scrub(struct dstb_volume *vol, struct dstb_scrub_order *order, u32 source,

@@ -169,7 +169,8 @@ void repair_pass(void)
 		return;
 	last = now();
 	oracle_change();
-	operator_does((unsigned int)volume.home, CHANGE, again ? begin_pass_again : make_room, 0, 0);
+	operator_does((unsigned int)volume.home, CHANGE, again ? begin_pass_again : make_room, 0,
+		      0);
 }
 
 /* A primary needs an export of its own module. Without one, the requests of standbys wait. */
