@@ -84,7 +84,7 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 		warn("warning: this machine can't take over now: %s",
 		     json_text(role.volume, "reason"));
 	if (result >= 0 && json_number(role.volume, "mismatched"))
-		warn("warning: the copies of %s differ, and another primary may read another version. %s",
+		warn("warning: the copies of %s differ, so a new primary may read other data. %s",
 		     ctx->args[0], "'dstctl status' on the primary has the repair");
 	if (result >= 0 && check == is_settled)
 		warn_of_own_servers(ctx, role.volume);

@@ -7,15 +7,15 @@
  * blank.
  */
 #include <errno.h>
-#include <stdlib.h>
+#include <stdalign.h>
 #include <sys/param.h>
 
 #include "cmd/pooled.h"
 #include "disk/adopt.h"
 
-/* @chunk has room for one MiB. */
-static int check_blank(const char *name, const char *path, uint64_t from, uint64_t end, char *chunk)
+static int check_blank(const char *name, const char *path, uint64_t from, uint64_t end)
 {
+	static alignas(MAX_BLOCK) char chunk[MIB];
 	uint64_t at, len, i;
 
 	for (at = from - from % MAX_BLOCK; at < end; at += len) {
@@ -39,8 +39,6 @@ int check_contents_fit(const json_t *volume, uint64_t size)
 	const char *name = json_text(volume, "name"), *path = volume_device(volume);
 	static struct contents found;
 	bool cuts_partition;
-	char *chunk;
-	int status;
 
 	if (health_of(volume) == DOWN)
 		return refuse_with(EAGAIN,
@@ -67,11 +65,5 @@ int check_contents_fit(const json_t *volume, uint64_t size)
 		return refuse_with(EEXIST,
 				   "the %s on volume %s was not unmounted cleanly, so its size is not certain. Mount and unmount it. --accept-data-loss DESTROYS all data beyond the new size",
 				   found.type, name);
-	if (found.nr)
-		return 0;
-	chunk = aligned_alloc(MAX_BLOCK, MIB);
-	status = chunk ? check_blank(name, path, size, json_number(volume, "size"), chunk) :
-			 refuse("out of memory");
-	free(chunk);
-	return status;
+	return found.nr ? 0 : check_blank(name, path, size, json_number(volume, "size"));
 }
