@@ -62,7 +62,7 @@ static inline const char *dsti_size_parse(const char *text, struct dsti_size *si
 	if (*text == '-' || *text == '+')
 		return "it can't be negative or relative. Give the whole amount, without a sign";
 	if (*suffix == ',')
-		return "it has a comma. Write a fraction with a point, as in 1.5T, and thousands without a separator";
+		return "it has a comma. Write a fraction as in 1.5T, and thousands as in 1500G";
 	if (*suffix == '.')
 		return "it has more than one point. Write thousands without a separator";
 	if (size->fraction ? !nr_decimals : !whole)
@@ -70,7 +70,7 @@ static inline const char *dsti_size_parse(const char *text, struct dsti_size *si
 	if (shift < 0)
 		return "its suffix is unknown. Use k, M, G, T, P or E, with or without B, i or iB";
 	if (size->fraction && !shift)
-		return "it has a fraction, but no suffix. Give a whole number, or a suffix as in 1.5G";
+		return "it has a fraction, but no suffix. Give a whole number, or one such as 1.5G";
 	for (i = 0; i < whole; i++)
 		over |= __builtin_mul_overflow(bytes, 10, &bytes) ||
 			__builtin_add_overflow(bytes, text[i] - '0', &bytes);

@@ -67,8 +67,8 @@ bool read_secrets(const char *path, struct dstb_key *key, struct file_error *err
 const char *key_advice(const struct file_error *error)
 {
 	if (error->fault == FILE_EMPTY)
-		return "Copy the file from another machine, or give all its machines a new secret with 'dstctl key replace'";
-	return "Correct the file. Or move it out of its folder, and get the key with 'dstctl key copy' or 'dstctl key replace'";
+		return "Get the key back with 'dstctl key copy' or 'dstctl key replace'";
+	return "Correct the file. Or move it out of its folder, and run 'dstctl key replace'";
 }
 
 /* Returns false after an error. Then @error, which has @size bytes, has the message. */

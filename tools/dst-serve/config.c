@@ -110,10 +110,10 @@ static bool parse_store(struct store_config *store, const char *device, const ch
 static bool parse_export(struct spec *spec, json_t *json, char *error)
 {
 	static const struct key_type keys[] = {
-		NEEDED_TEXT_KEY("name"), NEEDED_TEXT_KEY("device"), ARRAY_KEY("listen", JSON_STRING),
-		ARRAY_KEY("allow", JSON_STRING), FLAG_KEY("tls"), FLAG_KEY("read_only"),
-		FLAG_KEY("shared"), NUMBER_KEY("max_sessions"), TEXT_KEY("create"), TEXT_KEY("nbd"),
-		{ 0 },
+		NEEDED_TEXT_KEY("name"), NEEDED_TEXT_KEY("device"),
+		ARRAY_KEY("listen", JSON_STRING), ARRAY_KEY("allow", JSON_STRING), FLAG_KEY("tls"),
+		FLAG_KEY("read_only"), FLAG_KEY("shared"), NUMBER_KEY("max_sessions"),
+		TEXT_KEY("create"), TEXT_KEY("nbd"), { 0 },
 	};
 	const char *name, *device, *create = NULL, *nbd = "", *why = check_keys(json, keys);
 	int tls = 0, read_only = 0, shared = 0, sessions = DSTB_DEFAULT_SESSIONS;

@@ -47,9 +47,10 @@ static json_t *read_settings(char *error)
 	if (!options.file)
 		return json_incref(options.json);
 	json = read_json(options.file, &why);
-	if (!json)
-		fail(error, "%s%s", why.text,
-		     why.fault == FILE_DAMAGED || why.fault == FILE_EMPTY ? ". Correct the file" : "");
+	if (why.fault == FILE_DAMAGED || why.fault == FILE_EMPTY)
+		fail(error, "%s. Correct the file", why.text);
+	else if (!json)
+		fail(error, "%s", why.text);
 	json_object_update(json, options.json);
 	return json;
 }

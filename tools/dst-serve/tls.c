@@ -105,10 +105,10 @@ static bool read_keys(struct credentials *cred, const struct tls_files *files,
 		name = entries[i]->d_name;
 		if (read_key(files->keys, name, &cred->keys[cred->nr_keys], error, ERROR_SIZE))
 			cred->nr_keys++;
-		else if (files->uses(files, name))
-			return false;
-		else
+		else if (!files->uses(files, name))
 			say("warning: no export uses this key: %s", error);
+		else
+			return false;
 	}
 	return true;
 }

@@ -80,7 +80,8 @@ bool option_number(const struct context *ctx, const char *name, uint64_t min, ui
 	if (parse_number(text, value) && *value >= min && *value <= max)
 		return true;
 	usage_error(ctx, "--%s: '%s' is not a %s from %ju to %ju", name, text,
-		    strpbrk(text, ".,") ? "whole number" : "number", (uintmax_t)min, (uintmax_t)max);
+		    strpbrk(text, ".,") ? "whole number" : "number", (uintmax_t)min,
+		    (uintmax_t)max);
 	return false;
 }
 

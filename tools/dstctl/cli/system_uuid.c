@@ -25,7 +25,8 @@ static bool read_uuid(const char *path, char uuid[static UUID_TEXT_SIZE])
 {
 	struct file_error error;
 	char *text = read_text(path, &error);
-	bool found = (text || error.fault == FILE_DAMAGED) && sscanf(text ?: "?", "%36s", uuid) == 1;
+	bool found = (text || error.fault == FILE_DAMAGED) &&
+		     sscanf(text ?: "?", "%36s", uuid) == 1;
 
 	free(text);
 	return found;

@@ -12,8 +12,8 @@
 #include "pool/words.h"
 
 static const struct key_type top_keys[] = {
-	NUMBER_KEY("version"), ARRAY_KEY("policies", JSON_OBJECT), ARRAY_KEY("exports", JSON_OBJECT),
-	ARRAY_KEY("volumes", JSON_OBJECT), { 0 },
+	NUMBER_KEY("version"), ARRAY_KEY("policies", JSON_OBJECT),
+	ARRAY_KEY("exports", JSON_OBJECT), ARRAY_KEY("volumes", JSON_OBJECT), { 0 },
 };
 
 static const struct key_type policy_keys[] = { TEXT_KEY("name"), { 0 } };

@@ -377,7 +377,7 @@ static int report_failures(const struct plan *plan)
 	return status;
 }
 
-/* Returns the configuration, or NULL after an error. The pool needs none, so it gets an empty one. */
+/* Returns the configuration, or NULL after an error. A pool starts with an empty one. */
 static json_t *read_config(struct plan *plan)
 {
 	bool with_pool = !plan->ctx->nargs && path_exists(POOL_FILE);
@@ -390,8 +390,8 @@ static json_t *read_config(struct plan *plan)
 		file_fails(&error, FILE_DAMAGED, "%s: %s", plan->path, config_check_frame(all));
 	json_decref(all);
 	if (error.fault == FILE_EMPTY)
-		plan->status = refuse("%s. Restore it from a backup, or start all volumes and exports, and run 'dstctl config save'",
-				      error.text);
+		plan->status = refuse("%s. %s", error.text,
+				      "Restore it from a backup, or start all volumes and exports, and run 'dstctl config save'");
 	else if (error.fault == FILE_DAMAGED)
 		plan->status = refuse("%s. Nothing in the file starts until you correct it",
 				      error.text);
@@ -399,8 +399,8 @@ static json_t *read_config(struct plan *plan)
 		plan->status = refuse("%s", error.text);
 	if (!with_pool)
 		return NULL;
-	return json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies", "exports",
-			 "volumes");
+	return json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies",
+			 "exports", "volumes");
 }
 
 /*

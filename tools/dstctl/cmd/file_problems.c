@@ -128,8 +128,8 @@ static void check_defaults(char *text, struct file_error *error)
 	int number = 1;
 
 	if (error->has_mark && *text != '#' && !isspace((unsigned char)*text)) {
-		file_fails(error, FILE_DAMAGED,
-			   DEFAULTS_FILE " begins with a byte order mark, so systemd ignores its first line");
+		file_fails(error, FILE_DAMAGED, "%s: %s", DEFAULTS_FILE,
+			   "it begins with a byte order mark, so systemd ignores its first line");
 		return;
 	}
 	for (line = text; *line; line = end + !!*end, number++) {

@@ -45,8 +45,8 @@ int update_saved(const char *kind, const char *id, const json_t *now, const char
 	for (; saved && keys && *keys; keys++)
 		json_object_set(saved, *keys, json_object_get(now, *keys));
 	if (must_keep(&error) && config_mentions(json_text(now, id)))
-		status = refuse("the change is made, but not saved: %s. Correct the file, and repeat the command",
-				error.text);
+		status = refuse("the change is made, but not saved: %s. %s", error.text,
+				"Correct the file, and repeat the command");
 	else if (saved && write_config(config, CONFIG_FILE))
 		status = refuse("the change is made, but not saved. Run 'dstctl config save'");
 	json_decref(config);
@@ -134,7 +134,7 @@ int check_rename(const struct context *ctx, const char *old, const char *name)
 	if (!err && must_keep(&error) &&
 	    (config_mentions(textf(LINK_FOLDER "%s", old)) ||
 	     config_mentions(textf("\"%s\"", old)) || config_mentions(textf("\"%s\"", name))))
-		err = refuse("%s. Correct the file first: it may have one of the names", error.text);
+		err = refuse("%s. Correct the file first: it has one of the names", error.text);
 	return err < 0 ? refused(ctx) : err;
 }
 
