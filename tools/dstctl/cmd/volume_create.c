@@ -132,7 +132,7 @@ int no_such_policy(const struct context *ctx, const char *policy)
 static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
-		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
+		"policy", "param", "witness", "failover", "prefer", "grace",
 		"size", "max-size", "block-size", NULL,
 	};
 	const char *const *name;
@@ -208,7 +208,7 @@ int volume_create(struct context *ctx)
 
 	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
-		 .overwrite = option(ctx, "overwrite"));
+		 .overwrite = option(ctx, "overwrite") && !option(ctx, "raw"));
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
 	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
@@ -224,6 +224,8 @@ int volume_create(struct context *ctx)
 	if (!status && dst_volume__create(ctx->dst, spec))
 		status = refuse_creation(ctx, policy);
 	dst_volume_spec__free(spec);
+	if (!status && opts.raw)
+		status = check_raw_is_no_node(ctx, name);
 	if (status)
 		return status;
 	if (opts.shared)
@@ -341,6 +343,8 @@ int with_given_nodes(struct context *ctx, start_fn *start)
 	struct scan scan = { 0 };
 	int status = 0;
 
+	if (check_system_uuid())
+		return EXIT_REFUSED;
 	if (option(ctx, "scan") || ctx->nargs < 2)
 		status = scan_for(name, &scan);
 	if (!status && !scan.nr && strlen(name) > DST_VOLUME_NAME_MAX && ctx->nargs < 2)
