@@ -164,7 +164,7 @@ static const char *check_value(json_t *value, const struct key_type *key)
 		return key->needed ? wrong_key("the key \"%s\" is missing", key->name) : NULL;
 	if (!has_type(value, key->type))
 		return wrong_key("\"%s\" is not %s", key->name, types[key->type]);
-	if ((uint64_t)json_integer_value(value) > UINT32_MAX)
+	if ((uint64_t)json_integer_value(value) > (key->is_long ? INT64_MAX : UINT32_MAX))
 		return wrong_key("\"%s\" is negative, or too large", key->name);
 	if (!members_have_type(value, key->member))
 		return wrong_key("an entry of \"%s\" is not %s", key->name, types[key->member]);

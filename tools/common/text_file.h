@@ -26,15 +26,17 @@ struct file_error {
 /**
  * struct key_type - a key of a JSON object
  * @name:	NULL ends a list
- * @type:	of its value. JSON_TRUE also stands for false. An integer has 32 bits
+ * @type:	of its value. JSON_TRUE also stands for false
  * @member:	the type of each member of an array or an object
  * @needed:	the key must be there
+ * @is_long:	an integer may have more than 32 bits
  */
 struct key_type {
 	const char *name;
 	json_type type;
 	json_type member;
 	bool needed;
+	bool is_long;
 };
 
 #define TEXT_KEY(n)		{ .name = (n), .type = JSON_STRING }

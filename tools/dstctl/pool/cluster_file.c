@@ -37,7 +37,8 @@ static const char *check_entries(json_t *entries)
 	static const struct key_type keys[] = {
 		TEXT_KEY("name"), TEXT_KEY("host"), TEXT_KEY("listen"), TEXT_KEY("pool"),
 		TEXT_KEY("id"), TEXT_KEY("kind"), TEXT_KEY("volume"), TEXT_KEY("uuid"),
-		NUMBER_KEY("serial"), ARRAY_KEY("pending", JSON_STRING), { 0 },
+		{ .name = "serial", .type = JSON_INTEGER, .is_long = true },
+		ARRAY_KEY("pending", JSON_STRING), { 0 },
 	};
 	const char *id, *why = NULL;
 	json_t *entry;
