@@ -471,9 +471,9 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	[ ! -s "$BATS_TEST_TMPDIR/said" ]
 	cmp "$BATS_TEST_TMPDIR/former" "$file.old"
 	echo "{" > "$file"
-	dstctl config save "$file" 2> "$BATS_TEST_TMPDIR/said"
-	grep -q "could not be parsed: it is kept as $file.old" "$BATS_TEST_TMPDIR/said"
-	equal kept "$(< "$file.old")" "{"
+	refused "line 2: .*move it away" dstctl config save "$file"
+	equal kept "$(< "$file")" "{"
+	cmp "$BATS_TEST_TMPDIR/former" "$file.old"
 }
 
 @test "config restore reports what it can't restore, and restores the rest" {
@@ -494,12 +494,12 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said" || status=$?
 	equal status $status 1
 	grep -q "^dstctl: export e: device '/dev/b': No such file" "$BATS_TEST_TMPDIR/said"
-	grep -q "^dstctl: volume bad: no node is available; node 0: /dev/b does not exist" "$BATS_TEST_TMPDIR/said"
+	grep -q "^dstctl: volume bad: no node is available; /dev/b does not exist" "$BATS_TEST_TMPDIR/said"
 	equal lines "$(wc -l < "$BATS_TEST_TMPDIR/said")" 2
 	volume_is good state active
 	refused "can't write /nowhere/config: No such file" dstctl config save /nowhere/config
 	jq '.volumes = [] | .exports = [.exports[0] | .name = "f" | .device = "/dev/a" | .listen = [7700]]' "$BATS_TEST_TMPDIR/config" > "$BATS_TEST_TMPDIR/wrong"
-	refused "^dstctl: export f: " dstctl config restore "$BATS_TEST_TMPDIR/wrong"
+	refused "/wrong: export f: an entry of .listen. is not a string" dstctl config restore "$BATS_TEST_TMPDIR/wrong"
 	# Restore again, as dst.service does, and once more when the disk is back. Existing objects cause no messages.
 	status=0
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/again" || status=$?
