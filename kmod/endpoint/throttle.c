@@ -177,13 +177,13 @@ static void adjust_rate(const struct dstb_throttle *throttle, u64 ratio, u64 now
 
 /*
  * The route may become longer, so old latencies expire. pause_bulk() lets the queues drain for new
- * ones.
+ * ones. Linux 6.12.0 exports only the running maximum, so that gets the complements.
  */
 static void note_least(struct dstb_throttle *throttle, u32 ns)
 {
 	WRITE_ONCE(throttle->least_ns, throttle->least_ns ?
-		   minmax_running_min(&throttle->least, LEAST_SPAN, jiffies, ns) :
-		   minmax_reset(&throttle->least, jiffies, ns));
+		   ~minmax_running_max(&throttle->least, LEAST_SPAN, jiffies, ~ns) :
+		   ~minmax_reset(&throttle->least, jiffies, ~ns));
 }
 
 static void measure(struct dstb_throttle *throttle, const struct dstb_request *req, u64 ns,
