@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Counts the connections whose work runs on each CPU. Initiators and targets are counted apart: they
- * often connect in turns, and one side would then get only each second CPU.
+ * Counts the connections whose work runs on each CPU. Initiators and targets are counted apart:
+ * they often connect in turns, and one side would then get only each second CPU.
  */
 #include <linux/cpumask.h>
 #include <linux/percpu.h>
