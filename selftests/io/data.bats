@@ -473,3 +473,12 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	dstctl export remove e
 	qemu-img compare -F raw "$image" "$BATS_TEST_TMPDIR/data"
 }
+
+@test "dst-serve writes to no file on overlayfs" {
+	local top=$BATS_TEST_TMPDIR/overlay
+	grep -qw overlay /proc/filesystems || requires module overlay
+	mounted overlay "$top" -t tmpfs
+	mkdir "$top"/{lower,upper,work}
+	mounted overlay "$top/merged" -t overlay -o "lowerdir=$top/lower,upperdir=$top/upper,workdir=$top/work"
+	refused "is on overlayfs" dst-serve e "$top/merged/e" --create 4M --listen 127.0.0.1
+}
