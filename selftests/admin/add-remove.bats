@@ -308,7 +308,7 @@ alone() {
 	refused "node 0 is the only one with data" dstctl node remove v 0
 	stop v
 	exported e /dev/a
-	volume v --raw dst://127.0.0.1/e
+	volume v --raw --overwrite dst://127.0.0.1/e
 	refused "volume v is raw" dstctl node add v /dev/c
 }
 

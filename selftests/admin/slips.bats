@@ -185,6 +185,17 @@ b_is_missing() {
 
 # ---- other writers
 
+@test "a raw volume writes to the node of a stopped volume only with --overwrite" {
+	single 16
+	stop v
+	exported a /dev/a
+	refused "is a node of volume v" dstctl volume create r --raw dst://127.0.0.1/a
+	not sysfs r
+	volume r --raw dst://127.0.0.1/a --read-only
+	stop r
+	volume r --raw dst://127.0.0.1/a --overwrite
+}
+
 @test "config save leaves out a volume while Pacemaker runs it" {
 	agent() { OCF_RESKEY_name=v /usr/lib/ocf/resource.d/dst/volume "$1"; }
 	saved() { dstctl config save - | jq -r '.volumes | map(.name) | join(" ")'; }
@@ -195,4 +206,15 @@ b_is_missing() {
 	agent stop
 	again v /dev/a
 	equal volumes "$(saved)" v
+}
+
+@test "a machine with another system UUID starts no volume, by any command" {
+	single 16
+	stop v
+	mkdir -p /etc/dst
+	defer rm /etc/dst/system-uuid
+	echo 0f0e0d0c-0b0a-4908-8706-050403020100 > /etc/dst/system-uuid
+	refused "may be a clone" dstctl volume assemble v
+	refused "may be a clone" dstctl volume attach v
+	refused "may be a clone" dstctl volume recover v --accept-data-loss
 }

@@ -171,7 +171,7 @@ restarted() { rebooted "$@" && { dstctl node resume v 0 2> /dev/null || :; }; }
 	volume w --policy linear "$e"
 	stop w
 	ns=far retry 5 sessions_are e 0
-	volume v --raw "$e"
+	volume v --raw "$e" --overwrite
 	again w "$e" --takeover
 	retry 10 volume_is v state fenced
 	stop w
