@@ -12,6 +12,14 @@
 
 #define DSTB_OVERWRITTEN	"its superblock was overwritten while it was in use"
 
+/* What is known of the canary since the link came up. */
+enum dstb_canary {
+	DSTB_CANARY_NONE,
+	DSTB_CANARY_WRITTEN,
+	DSTB_CANARY_KEPT,	/* it was read back */
+	DSTB_CANARY_DROPPED,	/* the disk stores nothing, like null_blk in a benchmark */
+};
+
 /**
  * struct dstb_check_io - reads the head of a superblock, or reads or writes the canary
  * @req:	the request
@@ -35,7 +43,7 @@ struct dstb_check_io {
  * @running:	@ios are on their way, or @work has yet to judge them. Under set->lock
  * @ended:	how many of them have ended. Under the lock of the node
  * @least:	the sequence number that a superblock must have at least
- * @has_canary: it was written since the link came up
+ * @canary:	enum dstb_canary
  * @buffers:	of @ios; freed with the node
  * @ios:	one for each superblock, and one for the canary
  */
@@ -45,7 +53,7 @@ struct dstb_super_check {
 	bool running;
 	u8 ended;
 	u64 least;
-	bool has_canary;
+	u8 canary;
 	void *buffers;
 	struct dstb_check_io ios[DST_DISK_COPIES + 1];
 };

@@ -63,7 +63,7 @@ static void start_io(struct dstb_node *node, u32 i, enum req_op op, u64 sector, 
 
 static void start_canary(struct dstb_node *node)
 {
-	bool read = READ_ONCE(node->check.has_canary);
+	bool read = READ_ONCE(node->check.canary) != DSTB_CANARY_NONE;
 	u32 at;
 
 	memset(buffer_of(node, CANARY), 0, CANARY_BYTES);
@@ -101,7 +101,7 @@ void dstb_super_check_begin(struct dstb_node *node)
 			return;
 		WRITE_ONCE(check->due, jiffies + INTERVAL);
 		check->least = least_sequence(node);
-		if (!check->least)
+		if (!check->least || READ_ONCE(check->canary) == DSTB_CANARY_DROPPED)
 			return;
 		WRITE_ONCE(check->running, true);
 	}
@@ -158,12 +158,28 @@ static enum finding examine(const struct dstb_node *node)
 	return best;
 }
 
+/* A new canary is read back at once. Returns false while the disk may be one that keeps no data. */
+static bool keeps_data(struct dstb_node *node)
+{
+	struct dstb_super_check *check = &node->check;
+	u8 canary = READ_ONCE(check->canary);
+
+	if (check->ios[CANARY].status)
+		return true;
+	if (canary == DSTB_CANARY_NONE) {
+		canary = DSTB_CANARY_WRITTEN;
+		WRITE_ONCE(check->due, jiffies);
+	} else if (canary == DSTB_CANARY_WRITTEN) {
+		canary = has_lost_canary(node) ? DSTB_CANARY_DROPPED : DSTB_CANARY_KEPT;
+	}
+	WRITE_ONCE(check->canary, canary);
+	return canary == DSTB_CANARY_KEPT;
+}
+
 static void judge(struct dstb_node *node)
 {
-	enum finding finding = examine(node);
+	enum finding finding = keeps_data(node) ? examine(node) : GOOD;
 
-	if (!node->check.ios[CANARY].status)
-		WRITE_ONCE(node->check.has_canary, true);
 	if (finding == GOOD)
 		return;
 	/* A witness has no data to distrust, so it is admitted as after any outage. */
@@ -197,6 +213,8 @@ static void check_work_fn(struct work_struct *work)
 		WRITE_ONCE(check->running, false);
 	dstb_wake_var(check);
 	dstb_wake_var(node->ep);
+	if (dstb_super_check_is_due(node))
+		queue_work(node->set->workers->io, work);
 }
 
 /* Prepares the checks of a new node. dstb_node_close_for_good() ends them. False without memory. */

@@ -132,7 +132,8 @@ provision() {
 	writes 0
 	before=("$(sectors_read 0)" "$(sectors_read 1)")
 	writes $((9 << 20))
-	for n in 0 1; do equal "sectors read from $n" "$(sectors_read $n)" "${before[n]}"; done
+	# The commit of the first write reads 32 sectors, to check the superblocks.
+	for n in 0 1; do equal "sectors read from $n" "$(sectors_read $n)" $((before[n] + 32)); done
 	stop v
 	for n in 0 1; do dd if="$old" of="/dev/mapper/thin$n" bs=1M seek=21 count=1 oflag=direct status=none; done
 	again v "${nodes[@]}"
