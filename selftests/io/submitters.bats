@@ -45,6 +45,7 @@ busy_mirror() {
 	far
 	files
 	truncate -s 8M "$files/e"
+	# shellcheck disable=SC2034 # for serves
 	serve_with=(ionice -c 3)
 	serves e "$files/e"
 	equal classes "$(for task in /proc/"$served"/task/*; do ionice -p "${task##*/}"; done | sort -u)" 'best-effort: prio 4'

@@ -116,7 +116,8 @@ json_t *module_problems(void)
 				      "this kernel loads only modules with a signature that it trusts",
 				      "If 'modprobe dstblk' says that the key is rejected");
 		add_command(problem, "mokutil --import %s",
-			    path_exists(UBUNTU_KEY) && !path_exists(DKMS_KEY) ? UBUNTU_KEY : DKMS_KEY);
+			    path_exists(UBUNTU_KEY) && !path_exists(DKMS_KEY) ? UBUNTU_KEY :
+										DKMS_KEY);
 	}
 	check_new_kernels(problems, host.release);
 	return problems;
