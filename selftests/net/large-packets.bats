@@ -42,3 +42,10 @@ commands_name_the_network() {
 @test "large packets to a machine are dropped" { commands_name_the_network input; }
 
 @test "large packets from a machine are dropped" { commands_name_the_network output; }
+
+@test "a machine that wants to stand by gets no large packets" {
+	machines a b c w
+	on b volume create v --policy mirror export:b "$(at c)" --witness "$(at w)" --failover 10
+	drops a input
+	refused "$(blames b)" on a volume attach v "$(at b)"
+}
