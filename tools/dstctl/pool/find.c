@@ -14,22 +14,6 @@
 #define AMBIGUOUS \
 	"two volume groups have a thin pool %s. See 'pvs -o +vg_uuid', and hide the wrong disk with global_filter in lvm.conf"
 
-/* Returns the id of the pool in a row of LVM. It stays the same after a reinstall. */
-const char *pool_id(const json_t *thin)
-{
-	return textf(POOL_ID_PREFIX "%.11s", json_text(thin, "lv_uuid"));
-}
-
-/* Returns true if a row of LVM is the thin pool that @pool->config names. */
-bool is_thin_pool_of(const struct pool *pool, const json_t *row)
-{
-	const char *id = json_text(pool->config, "id");
-
-	return json_is(row, "vg_name", json_text(pool->config, "group")) &&
-	       json_is(row, "lv_name", json_text(pool->config, "thin")) &&
-	       json_is(row, "segtype", "thin-pool") && (!*id || !strcmp(id, pool_id(row)));
-}
-
 /* Returns NO_VOLUMES, with the patterns of the host's own global_filter at its end. */
 static const char *host_filter(void)
 {

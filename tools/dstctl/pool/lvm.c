@@ -162,6 +162,22 @@ const char *pool_name(const struct pool *pool)
 	return textf("%s/%s", json_text(pool->config, "group"), json_text(pool->config, "thin"));
 }
 
+/* Returns the id of the pool in a row of LVM. It stays the same after a reinstall. */
+const char *pool_id(const json_t *thin)
+{
+	return textf(POOL_ID_PREFIX "%.11s", json_text(thin, "lv_uuid"));
+}
+
+/* Returns true if a row of LVM is the thin pool that @pool->config names. */
+bool is_thin_pool_of(const struct pool *pool, const json_t *row)
+{
+	const char *id = json_text(pool->config, "id");
+
+	return json_is(row, "vg_name", json_text(pool->config, "group")) &&
+	       json_is(row, "lv_name", json_text(pool->config, "thin")) &&
+	       json_is(row, "segtype", "thin-pool") && (!*id || !strcmp(id, pool_id(row)));
+}
+
 /* Returns a field of a row as a number, rounded down. */
 uint64_t lvm_number(const json_t *row, const char *field)
 {

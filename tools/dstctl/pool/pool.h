@@ -59,7 +59,7 @@ const char *program_run(const json_t *command);
  * @promised:	bytes of all its thin LVs, except @snapshots
  * @unallocated: bytes of its disks into which the thin pool can still grow
  * @leaving:	the row of pool_disks() for a disk that is being taken out, or NULL
- * @times_tag:	says when its metadata LV and the spare were made: see repair.c
+ * @times_tag:	says when its metadata LV and the spare were made: see metadata_lv.c
  * @repaired:	LVM has repaired its metadata, and its LVs do not have their tag yet
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
  * @snapshots:	like @copies, with "thin_id", "open", and "cloning": the name of an incomplete clone
@@ -90,18 +90,21 @@ const char *lvm_ask(const json_t *command);
 json_t *lvm_rows(const char *kind, json_t *options, const char *settings, const char **error);
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
 const char *pool_name(const struct pool *pool);
+const char *pool_id(const json_t *thin);
+bool is_thin_pool_of(const struct pool *pool, const json_t *row);
 uint64_t lvm_number(const json_t *row, const char *field);
 
 /* find.c */
-const char *pool_id(const json_t *thin);
-bool is_thin_pool_of(const struct pool *pool, const json_t *row);
 bool lvm_find_disks(struct pool *pool);
 void lvm_register_disks(const struct pool *pool);
 void lvm_unregister_disk(const json_t *disk);
 
-/* repair.c */
+/* metadata_lv.c */
+const char *stored_times_tag(const struct pool *pool);
 bool is_old_metadata(const struct pool *pool, const json_t *row);
 void pool_find_repair(struct pool *pool, const json_t *rows);
+
+/* repair.c */
 int pool_note_repair(struct pool *pool);
 int pool_expect_repair(const struct pool *pool);
 int check_no_holes(const json_t *lv);

@@ -5,60 +5,18 @@
  * "lvconvert --repair" drops the mappings that it can't read. Their chunks then read as zeroes,
  * while the superblock of the copy still says that it is in sync. So each copy and snapshot from
  * before a repair gets the tag holes=maybe, and is not used until a person has changed that.
- *
- * A repair turns the group's spare into the metadata LV, under the old name and UUID. So a tag of
- * the thin pool remembers when both were made.
  */
 #include <string.h>
 #include <unistd.h>
 
 #include "pool/pool.h"
 
-#define TIMES_TAG	"dst.metadata="	/* with TIME-OF-METADATA+TIME-OF-SPARE */
 #define REFUSAL_FILE	"refusal"	/* a lock file with LVM's last error, until the next boot */
-
-static const char *stored_tag(const struct pool *pool)
-{
-	return word_at(split(strstr(json_text(pool->thin, "lv_tags"), TIMES_TAG), ","), 0);
-}
-
-/* Returns true for the LV in which a repair has left the old metadata of the thin pool. */
-bool is_old_metadata(const struct pool *pool, const json_t *row)
-{
-	const char *format = textf("%s_meta%%u", json_text(pool->config, "thin"));
-	unsigned int number;
-
-	return sscanf(json_text(row, "lv_name"), format, &number) == 1;
-}
-
-/* Sets @pool->times_tag and @pool->repaired from the @rows of its group, for pool_read(). */
-void pool_find_repair(struct pool *pool, const json_t *rows)
-{
-	const char *name = textf("[%s_tmeta]", json_text(pool->config, "thin"));
-	uintmax_t made = lvm_number(json_find(rows, "lv_name", name), "lv_time"), spare = 0;
-	uintmax_t old_made, old_spare;
-	bool has_old = false, alone = true;
-	json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row) {
-		if (strstr(json_text(row, "lv_name"), "_pmspare]"))
-			spare = lvm_number(row, "lv_time");
-		has_old |= is_old_metadata(pool, row);
-		alone &= row == pool->thin || !strstr(json_text(row, "segtype"), "-pool");
-	}
-	pool->times_tag = textf(TIMES_TAG "%ju+%ju", made, spare);
-	if (sscanf(stored_tag(pool) ?: "", TIMES_TAG "%ju+%ju", &old_made, &old_spare) != 2)
-		return;
-	/* If both are from one second, only the spare shows it. All pools of a group share that. */
-	pool->repaired = made != old_made ||
-			 (made == old_spare && spare != old_spare && (alone || has_old));
-}
 
 static int set_times_tag(const struct pool *pool, const char *tag)
 {
 	json_t *command = WORDS("lvchange", pool_name(pool));
-	const char *stored = stored_tag(pool) ?: "";
+	const char *stored = stored_times_tag(pool) ?: "";
 
 	if (*stored)
 		json_array_extend(command, WORDS("--deltag", stored));
