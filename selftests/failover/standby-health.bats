@@ -12,7 +12,7 @@ export BATS_TEST_TIMEOUT=400
 
 # firewall MACHINE drop|reject: its open connections go on, but it takes no new ones. open_port MACHINE: ends that
 firewall() {
-	in_ns "$1" nft -f - <<< "table inet fw { chain in { type filter hook input priority 0; iif != lo tcp flags & (syn | ack) == syn $2; }; }"
+	in_ns "$1" nft -f - <<< "table inet fw { chain in { type filter hook input priority 0; iifname != lo tcp flags & (syn | ack) == syn $2; }; }"
 }
 open_port() { in_ns "$1" nft delete table inet fw; }
 # scribble DISK KIB COUNT: overwrites COUNT blocks of 4 KiB
