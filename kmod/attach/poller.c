@@ -95,7 +95,9 @@ static int reopen(struct dstb_watched *w, enum dstb_open_mode mode, struct dstb_
 	int err = dstb_endpoint_reopen(w->ep, mode, &needs, errmsg);
 	struct dstb_report report;
 
-	WRITE_ONCE(w->advice, err ? errmsg->advice : DST_ADVICE_NONE);
+	/* Without any connection, the machine is more likely to be down. */
+	WRITE_ONCE(w->advice,
+		   err && errmsg->advice != DST_ADVICE_FIREWALL ? errmsg->advice : DST_ADVICE_NONE);
 	/* A new session has not yet said whether this machine could take over. */
 	if (!err && mode == DSTB_OPEN_INSPECT)
 		get_report(w->ep, true, &report);

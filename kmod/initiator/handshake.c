@@ -350,6 +350,8 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 	if (err) {
 		hs->target_full = is_reset(err);
 		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
+		if (err == -ETIMEDOUT || err == -EHOSTUNREACH || err == -ENETUNREACH)
+			dstb_set_advice(hs->errmsg, DST_ADVICE_FIREWALL);
 		return cfg->hurry && err == -ETIMEDOUT ? -ETIME : err;
 	}
 	if (hs->needs_tls)

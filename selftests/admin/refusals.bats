@@ -378,7 +378,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	link init x
 	# Drop all packets to the port.
 	in_ns x nft 'add table inet t; add chain inet t c { type filter hook input priority 0; tcp dport 7700 drop; }'
-	refused ': no answer' at_most 10 dstctl volume create v --policy linear "dst://$(address x init)/e"
+	refused ": no answer. Check the network and the firewalls between .+ and that machine" at_most 10 dstctl volume create v --policy linear "dst://$(address x init)/e"
 }
 
 @test "a server with another protocol is refused" {

@@ -18,7 +18,7 @@ load ../lib/pools
 	fill a
 	refused 'exists, and has data' pair
 	refused 'room for' on a volume resize v --size 1G
-	refused 'DESTROYS' on a volume resize v --size 8M
+	refused 'then add --shrink' on a volume resize v --size 8M
 	on w volume resize v --size 50M
 	isolate a
 	becomes b primary

@@ -134,3 +134,17 @@ all_end() {
 	answers
 	retry 10 not dstctl export show a
 }
+
+@test "a command that reads a disk itself refuses one that hangs" {
+	local command
+	setup_disks /dev/mapper/slow
+	volume v --policy mirror --size 8M "$node" /dev/b
+	stop v
+	hangs
+	for command in 'node probe' 'node wipe' 'node clone --name w' 'volume adopt w'; do
+		# shellcheck disable=SC2086 # a list of words
+		within 25 refused 'slow did not answer in 20 seconds, so nothing was changed' dstctl $command "$node"
+	done
+	answers
+	dstctl node probe "$node"
+}

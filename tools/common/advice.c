@@ -5,10 +5,14 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #include "common/advice.h"
 
-/* An @ stands for the volume. "selftests/lint advice" checks that the module uses each entry. */
+/*
+ * An @ stands for the volume, and a # for this machine. "selftests/lint advice" checks that the
+ * module uses each entry.
+ */
 static const char *const texts[] = {
 	[DST_ADVICE_BARS_USER] = ". --force ends that session, and its machine loses the disk",
 	[DST_ADVICE_CATCH_UP] =
@@ -21,8 +25,7 @@ static const char *const texts[] = {
 	[DST_ADVICE_EXPORT_NODE] = ". 'dstctl export add' exports it while the volume runs",
 	[DST_ADVICE_FEW_VOTES] = ". Add a node first, or use 'dstctl node replace'",
 	[DST_ADVICE_FEWER_COPIES] = ". --accept-data-loss erases the others",
-	[DST_ADVICE_FIREWALL] =
-		". Check the firewalls of both machines: each must let new connections to that port pass",
+	[DST_ADVICE_FIREWALL] = ". Check the network and the firewalls between # and that machine",
 	[DST_ADVICE_FORCE_DEMOTE] = ". See 'dstctl status @' on each machine, or use --force",
 	[DST_ADVICE_FORCED_NODE] =
 		". Give the nodes of the side that counts to 'dstctl volume recover'. The volume then lacks all writes of the other side",
@@ -94,10 +97,13 @@ static const char *const texts[] = {
 const char *advice_text(unsigned int advice, const char *volume, char buf[static ADVICE_SIZE])
 {
 	const char *text = advice < sizeof(texts) / sizeof(*texts) ? texts[advice] : NULL;
-	const char *at = text ? strchr(text, '@') : NULL;
+	const char *at = text ? strpbrk(text, "@#") : NULL;
+	struct utsname host = { 0 };
 
 	if (!at)
 		return text ?: "";
-	snprintf(buf, ADVICE_SIZE, "%.*s%s%s", (int)(at - text), text, volume, at + 1);
+	uname(&host);
+	snprintf(buf, ADVICE_SIZE, "%.*s%s%s", (int)(at - text), text,
+		 *at == '@' ? volume : host.nodename, at + 1);
 	return buf;
 }

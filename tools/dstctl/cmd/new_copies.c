@@ -40,8 +40,9 @@ static int try_address(const struct context *ctx, const char *address)
 	err = dst_volume_spec__add_node(spec, address, NULL) ?: dst_volume__create(ctx->dst, spec);
 	dst_volume_spec__free(spec);
 	if (err)
-		return refuse_with(-err, "can't connect to the pool at %s. %s", error_text(ctx),
-				   link_advice(err));
+		return refuse_with(-err, "can't connect to the pool at %s. %s",
+				   dst_handle__advice(ctx->dst) == DST_ADVICE_FIREWALL ?
+				   dst_handle__error(ctx->dst) : error_text(ctx), link_advice(err));
 	return dst_volume__stop(ctx->dst, name, &stop) ? refused(ctx) : 0;
 }
 

@@ -40,6 +40,8 @@ int node_clone(struct context *ctx)
 	static struct dstb_super super;
 	struct file_error error;
 
+	if (check_answers(path))
+		return EXIT_REFUSED;
 	kept(read_json(CONFIG_FILE, &error));
 	if (!request.force && must_keep(&error))
 		return refuse("%s. Correct the file: it tells whether '%s' is a real node",

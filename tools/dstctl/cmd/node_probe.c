@@ -97,6 +97,8 @@ int node_probe(struct context *ctx)
 	if (fd < 0)
 		return refuse("can't read '%s': %s", path, strerror(errno));
 	close(fd);
+	if (check_answers(path))
+		return EXIT_REFUSED;
 	super = malloc(sizeof(*super));
 	if (!super)
 		return refuse("out of memory");

@@ -51,6 +51,8 @@ int node_wipe(struct context *ctx)
 	struct dstb_super *super;
 	int status, fd;
 
+	if (check_answers(path))
+		return EXIT_REFUSED;
 	fd = disk_open_unused(path);
 	if (fd < 0)
 		return refuse("can't wipe '%s': %s", path,

@@ -284,6 +284,8 @@ int volume_adopt(struct context *ctx)
 		return EXIT_USAGE;
 	if (!is_block(r.path))
 		return refuse("%s is not a block device of this machine", r.path);
+	if (check_answers(r.path))
+		return EXIT_REFUSED;
 	if (disk_is_inside_node(r.path, disk))
 		return refuse("%s lies on %s, which is a node already", r.path, disk);
 	if (dstb_name_is_of_partition(r.name))

@@ -44,7 +44,7 @@ int check_contents_fit(const json_t *volume, uint64_t size)
 		return refuse_with(EAGAIN,
 				   "volume %s is down, so DST can't see where its data ends. See 'dstctl status %s'",
 				   name, name);
-	if (contents_read(path, 0, &found))
+	if (check_answers(path) || contents_read(path, 0, &found))
 		return EXIT_REFUSED;
 	cuts_partition = found.partitions > size;
 	if (found.least > size && !cuts_partition && !strcmp(found.type, "gpt"))

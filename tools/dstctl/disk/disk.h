@@ -148,6 +148,7 @@ void probe_start(struct probe *probe, const char *path, probe_fn fn, void *reply
 int probe_check(struct probe *probe, const char *path);
 const void *probe_reply(const struct probe *probe);
 bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size);
+int check_answers(const char *path);
 
 /**
  * struct disk_start - the start of a block device

@@ -4,6 +4,7 @@
  * process that reads such a device can't be killed. So a child process reads it, and dstctl goes on
  * without the child after a timeout.
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -89,4 +90,31 @@ bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size)
 		memcpy(reply, probe_reply(&probe), size);
 	child_free(&probe.child);
 	return replied;
+}
+
+static bool try_read(const char *path, void *readable)
+{
+	*(bool *)readable = disk_is_readable(path);
+	return true;
+}
+
+/* Refuses a block device that hangs, before dstctl reads it itself. An error is an answer. */
+int check_answers(const char *path)
+{
+	struct probe probe = { 0 };
+	bool readable, hangs;
+	int64_t left;
+
+	if (!is_block(path))
+		return 0;
+	probe_start(&probe, path, try_read, &readable, sizeof(readable));
+	while (probe.child.pid && (left = probe.end_ms - now_ms()) > 0)
+		children_wait((int)left);
+	hangs = probe.child.pid;
+	child_free(&probe.child);
+	if (!hangs)
+		return 0;
+	return refuse_with(ETIMEDOUT,
+			   "%s did not answer in %d seconds, so nothing was changed. See the kernel's log",
+			   path, PROBE_TIMEOUT_MS / 1000);
 }

@@ -64,8 +64,9 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 	case DST_NODE_STATE_SUSPENDED:
 		fprintf(out, "%s for %s", state, duration_text(node->since_ms, since));
 		if (*node->reason && !node->abandoned)
-			fprintf(out, " (%s%s)", node->reason, is_key_advice(node->advice) ? "" :
-				advice_for(node->advice, node->volume));
+			fprintf(out, " (%s%s)", node->reason,
+				is_key_advice(node->advice) || node->advice == DST_ADVICE_FIREWALL ?
+				"" : advice_for(node->advice, node->volume));
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
 		else if ((node->connections || node->resync_postponed) &&
