@@ -259,7 +259,8 @@ static int check_export(struct dst_handle *handle, const struct parts *parts, bo
 	if (listening && !*name)
 		return 0;
 	if (listening)
-		return bad_addr(handle, parts, "an address to listen on can't have an export name");
+		return bad_addr(handle, parts,
+				"an address to listen on can't have an export name or a prefix length. Leave out the slash and what follows");
 	if (!*name)
 		return bad_addr(handle, parts, "the export is missing: '/EXPORT'");
 	err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);

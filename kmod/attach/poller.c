@@ -137,7 +137,9 @@ static void read_super(struct dstb_watched *w)
 	if (w->newer)
 		scnprintf(text, sizeof(text), "it %s", dstb_disk_newer_text(super, &newer));
 	kvfree(super);
-	dstb_endpoint_blame_network(w->ep, &network);
+	/* A session that has worked so far has more likely lost its machine. */
+	if (!w->super)
+		dstb_endpoint_blame_network(w->ep, &network);
 	publish(w, NULL, err ? dstb_errmsg_or(&network, "its disk can't be read") : text);
 }
 

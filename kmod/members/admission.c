@@ -63,7 +63,8 @@ static void link_up(void *arg)
 	/* Nothing of the old backlog may follow the new link, and no old record. */
 	dstb_backlog_exit(node);
 	dstb_store_drain(node);
-	WRITE_ONCE(node->check.canary, DSTB_CANARY_NONE);
+	WRITE_ONCE(node->check.canary,
+		   READ_ONCE(node->disk.accepted) ? DSTB_CANARY_MISSING : DSTB_CANARY_UNKNOWN);
 	WRITE_ONCE(node->check.due, jiffies);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&

@@ -12,12 +12,13 @@
 
 #define DSTB_OVERWRITTEN	"its superblock was overwritten while it was in use"
 
-/* What is known of the canary since the link came up. */
+/* What is known of the canary since the link came up. Each check that lacks it goes a step on. */
 enum dstb_canary {
-	DSTB_CANARY_NONE,
+	DSTB_CANARY_UNKNOWN,
+	DSTB_CANARY_MISSING,
 	DSTB_CANARY_WRITTEN,
-	DSTB_CANARY_KEPT,	/* it was read back */
 	DSTB_CANARY_DROPPED,	/* the disk stores nothing, like null_blk in a benchmark */
+	DSTB_CANARY_KEPT,	/* it was read */
 };
 
 /**

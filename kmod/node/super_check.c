@@ -6,7 +6,8 @@
  * its link, and its admission does not trust it (R4).
  *
  * A new volume stores one record after the other, so the damage may well come between a check and
- * its record. Therefore the check also reads a canary, which is written only once for each link.
+ * its record. Therefore the check also reads a canary. That is written only if a new link finds
+ * none, so that a thin pool with snapshots leaves it among the oldest data.
  *
  * Records wait for this check, so it needs no memory.
  */
@@ -19,7 +20,7 @@
 #define INTERVAL	(30 * HZ)
 #define CANARY		DST_DISK_COPIES	/* its I/O follows those of the superblocks */
 #define HEAD_BYTES	4096U
-#define CANARY_BYTES	8192U		/* more than a block that may be damaged by itself */
+#define CANARY_BYTES	(DST_DISK_CANARY_SECTORS << SECTOR_SHIFT)
 
 static void end_leg(struct dstb_leg *leg, blk_status_t status)
 {
@@ -63,7 +64,7 @@ static void start_io(struct dstb_node *node, u32 i, enum req_op op, u64 sector, 
 
 static void start_canary(struct dstb_node *node)
 {
-	bool read = READ_ONCE(node->check.canary) != DSTB_CANARY_NONE;
+	bool read = READ_ONCE(node->check.canary) != DSTB_CANARY_MISSING;
 	u32 at;
 
 	memset(buffer_of(node, CANARY), 0, CANARY_BYTES);
@@ -158,22 +159,28 @@ static enum finding examine(const struct dstb_node *node)
 	return best;
 }
 
-/* A new canary is read back at once. Returns false while the disk may be one that keeps no data. */
+/* A missing canary is written, and read back, at once. Returns false until that is done. */
 static bool keeps_data(struct dstb_node *node)
 {
 	struct dstb_super_check *check = &node->check;
+	blk_status_t status = check->ios[CANARY].status;
 	u8 canary = READ_ONCE(check->canary);
 
-	if (check->ios[CANARY].status)
+	/* A write mends a bad sector. */
+	if (status && !dstb_status_is_neutral(status))
+		WRITE_ONCE(check->canary, DSTB_CANARY_MISSING);
+	if (status || canary == DSTB_CANARY_KEPT ||
+	    !memcmp(buffer_of(node, CANARY), DST_DISK_OVERWRITTEN, sizeof(DST_DISK_OVERWRITTEN)))
 		return true;
-	if (canary == DSTB_CANARY_NONE) {
-		canary = DSTB_CANARY_WRITTEN;
-		WRITE_ONCE(check->due, jiffies);
-	} else if (canary == DSTB_CANARY_WRITTEN) {
-		canary = has_lost_canary(node) ? DSTB_CANARY_DROPPED : DSTB_CANARY_KEPT;
-	}
+	if (canary == DSTB_CANARY_MISSING || has_lost_canary(node))
+		canary++;
+	else
+		canary = DSTB_CANARY_KEPT;
 	WRITE_ONCE(check->canary, canary);
-	return canary == DSTB_CANARY_KEPT;
+	if (canary == DSTB_CANARY_KEPT)
+		return true;
+	WRITE_ONCE(check->due, jiffies);
+	return false;
 }
 
 static void judge(struct dstb_node *node)

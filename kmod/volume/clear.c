@@ -92,9 +92,13 @@ static int clear_lost(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	return err ?: job.err;
 }
 
-/* Returns true if an overwritten disk has a last copy. It joins again soon. */
-static bool accept_overwritten(struct dstb_node_set *set)
+/*
+ * Returns true if an overwritten disk has a last copy. It joins again soon. An outdated copy may
+ * have the better version of any of its data, so all of that counts as differing until a scrub.
+ */
+static bool accept_overwritten(struct dstb_volume *vol)
 {
+	struct dstb_node_set *set = &vol->set;
 	struct dstb_node *node;
 	bool any = false;
 	u32 i;
@@ -105,6 +109,8 @@ static bool accept_overwritten(struct dstb_node_set *set)
 			continue;
 		pr_info("volume %s: the data of the overwritten node %u was accepted\n",
 			set->client.name, node->number);
+		if (set->map.geo.copies > 1)
+			dstb_sync_note_differences(vol->members.sync, dstb_node_written(node));
 		WRITE_ONCE(node->disk.accepted, true);
 		dstb_events_post(&node->events, DSTB_ON_RETRY, "");
 		any = true;
@@ -126,7 +132,7 @@ int dstb_volume_clear(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	u32 losses = atomic_read(&vol->set.losses);
 	int err;
 
-	if (accept_overwritten(&vol->set))
+	if (accept_overwritten(vol))
 		return 0;
 	err = extents ? clear_lost(vol, errmsg) : 0;
 	if (err)

@@ -147,3 +147,9 @@ names() {
 		[[ $(jq -r .error <<< "$output") == *"(label '${label#*|}')"* ]]
 	done
 }
+
+@test "the list of policies keeps a line for each parameter" {
+	policies mirror
+	dstctl policy list | grep -E '^ +--param slow: '
+	dstctl policy list --json | jq -e '.[] | select(.name == "mirror").parameters | contains("\nslow: ")'
+}

@@ -116,6 +116,9 @@ scribble() { dd if=/dev/urandom of="$1" bs=4k seek=$(($2 / 4)) count="$3" oflag=
 	on a volume clear v --accept-data-loss
 	writes_on a
 	boot b
+	ns=a in_sync v
+	tells a 'the copies differ'
+	on a volume scrub v --repair --source 1 --accept-data-loss --wait
 	all_well a b
 }
 

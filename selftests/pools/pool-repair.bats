@@ -81,3 +81,37 @@ lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" ||
 	restore a
 	all_well a
 }
+
+@test "a pool that has only lost LVM's spare was not repaired" {
+	pools a
+	on a volume create v --size 8M --on a
+	lvm_on a lvremove -y dst_a/lvol0_pmspare
+	on a snapshot create v one
+	healthy a
+}
+
+@test "a pool whose disk is overwritten gives up its copies, also if their metadata lies elsewhere" {
+	pools a b w
+	pair
+	fill a
+	on a snapshot create v one
+	dd if=/dev/urandom of="${pv[b]}" bs=1M count=1 oflag=direct status=none
+	refused "has overwritten the pool's disk" on b snapshot auto
+	sleep 35
+	tells a "node 1 .*rejected: its superblock was overwritten.*--on MACHINE"
+	not healthy b
+	intact a
+}
+
+@test "the last copy in an overwritten pool waits for a person, once" {
+	pools a
+	on a volume create v --size 8M --on a
+	fill a
+	dd if=/dev/urandom of="${pv[a]}" bs=4k count=1 oflag=direct status=none
+	retry 60 eval "on a status | grep 'volume clear v --accept-data-loss'"
+	on a volume clear v --accept-data-loss
+	sleep 5
+	not healthy a
+	sleep 40
+	intact a
+}

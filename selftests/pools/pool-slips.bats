@@ -64,3 +64,19 @@ ids() { on a snapshot list v --json | jq -r 'map(.id) | join(" ")'; }
 	on a snapshot rollback v daily
 	intact a
 }
+
+@test "a machine that has missed the deletion does not take the old volume for the present one" {
+	local old
+	warning_allow 'will delete its copy'
+	pools a b c
+	on a volume create v --size 8M --on a,b
+	on a snapshot create v daily
+	old=$(ids)
+	isolate b
+	on a volume delete v
+	on a volume create v --size 8M --on a,c
+	on a snapshot create v daily
+	reconnect b
+	on b snapshot delete v daily --on a,c
+	equal "the snapshots that are left" "$(ids)" "$old"
+}

@@ -141,7 +141,7 @@ all_end() {
 	volume v --policy mirror --size 8M "$node" /dev/b
 	stop v
 	hangs
-	for command in 'node probe' 'node wipe' 'node clone --name w' 'volume adopt w'; do
+	for command in 'node probe' 'node wipe' 'node clone --name w' 'volume adopt w' 'volume create w --policy mirror /dev/c'; do
 		# shellcheck disable=SC2086 # a list of words
 		within 25 refused 'slow did not answer in 20 seconds, so nothing was changed' dstctl $command "$node"
 	done

@@ -147,3 +147,18 @@ filled_pair() {
 	again v /dev/a
 	got "$old" /dev/dst/v
 }
+
+@test "after an acceptance, an outdated copy still repairs what was overwritten" {
+	filled_pair
+	dstctl node suspend v 1
+	writes $((12 << 20))
+	image /dev/a
+	retry 60 eval "dstctl status v | grep 'volume clear v --accept-data-loss'"
+	dstctl node resume v 1
+	dstctl volume clear v --accept-data-loss
+	in_sync v
+	not dstctl status v
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
+	got "$old" /dev/dst/v
+	dstctl status v
+}

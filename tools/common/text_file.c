@@ -62,7 +62,7 @@ char *read_text(const char *path, struct file_error *error)
 		cannot_read(name_of(path), error);
 	else if (len > 0 && !text[len - 1])
 		file_fails(error, FILE_DAMAGED,
-			   "%s has zero bytes: it was saved as UTF-16 and not as UTF-8, or is damaged",
+			   "%s contains NUL bytes: it was saved as UTF-16 and not as UTF-8, or is damaged",
 			   name_of(path));
 	else if (len <= 0 || !text[strspn(text, BLANKS)])
 		file_fails(error, FILE_EMPTY, "%s is empty", name_of(path));

@@ -56,7 +56,8 @@ int node_wipe(struct context *ctx)
 	fd = disk_open_unused(path);
 	if (fd < 0)
 		return refuse("can't wipe '%s': %s", path,
-			      errno == EBUSY ? "it is in use" : strerror(errno));
+			      errno != EBUSY ? strerror(errno) :
+			      "it is in use. 'dstctl status' shows the volume, export or pool that may have it");
 	super = malloc(sizeof(*super));
 	if (!super) {
 		close(fd);

@@ -152,7 +152,7 @@ int check_exists(const struct pooled *vol)
 	if (json_object_get(vol->cluster.all->view, "volume"))
 		return refuse_with(ENOENT, "volume %s has no copy in the pool here. %s. %s",
 				   vol->name, "If it is in other pools, run this on their machines",
-				   "On whole disks, use 'node add' with an export, 'volume stop' and 'node wipe'");
+				   "On whole disks, 'node add' takes an export. To delete the volume there, run 'volume stop', 'export remove', 'node wipe' and 'config save'");
 	return refuse_with(ENOENT, "no pool here has a copy of volume %s. %s. %s", vol->name,
 			   "Check the name, or run this on a machine that has one",
 			   "For a volume on whole disks, see 'dstctl help volume'");
@@ -331,4 +331,12 @@ int check_no_other_standby(struct pooled *vol)
 		}
 	}
 	return 0;
+}
+
+/* Refuses the --size of a volume in pools that is no multiple of 4k. Returns an exit status. */
+int refuse_odd_size(const struct context *ctx, uint64_t size)
+{
+	return usage_error(ctx,
+			   "--size %s is %ju bytes, but a volume in pools needs a multiple of 4k. Give a suffix, as in 100G",
+			   option(ctx, "size"), (uintmax_t)size);
 }

@@ -111,6 +111,7 @@ int pooled_read(struct pooled *vol, const struct context *ctx);
 int check_same_volume(struct pooled *vol, const json_t *machines);
 int check_exists(const struct pooled *vol);
 int check_runs(struct pooled *vol);
+int refuse_odd_size(const struct context *ctx, uint64_t size);
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine);
 const json_t *export_on(const struct pooled *vol, const struct machine *machine);
 bool is_async_on(const struct pooled *vol, const struct machine *machine);

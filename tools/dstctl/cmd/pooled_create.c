@@ -97,7 +97,9 @@ static int take_options(const struct context *ctx, struct creation *c)
 		return usage_error(ctx, "give either nodes, or --on MACHINE,MACHINE");
 	if (!option_size(ctx, "size", &c->size) || !option_size(ctx, "max-size", &c->max_size))
 		return EXIT_USAGE;
-	if (!c->size || c->size % 4096 || c->size >> 62)
+	if (c->size % 4096)
+		return refuse_odd_size(ctx, c->size);
+	if (!c->size || c->size >> 62)
 		return usage_error(ctx, "--on needs --size SIZE, a multiple of 4k such as 100G");
 	if (take_shards(ctx, c))
 		return EXIT_USAGE;
@@ -254,7 +256,8 @@ static int start(struct creation *c)
 		json_array_extend(command, WORDS("--policy", default_policy(c)));
 	if (c->max_size)
 		json_array_extend(command, WORDS(textf("--max-size=%ju", (uintmax_t)c->max_size)));
-	pass_options(vol->ctx, command, "on witness-on async-on max-size");
+	json_array_extend(command, WORDS(textf("--size=%ju", (uintmax_t)c->size)));
+	pass_options(vol->ctx, command, "on witness-on async-on size max-size");
 	if (!all_new || !blank)
 		return machine_run(&vol->cluster, vol->primary,
 				   WORDS("volume", "assemble", vol->name,

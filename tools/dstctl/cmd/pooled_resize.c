@@ -129,8 +129,8 @@ static int resize(struct pooled *vol, uint64_t size)
 	int status;
 
 	if (size > json_number(vol->volume, "max_size"))
-		return refuse("volume %s can't grow beyond %s, its --max-size", vol->name,
-			      sized(json_number(vol->volume, "max_size")));
+		return refuse("volume %s can't grow beyond %s, its --max-size. Copy its data to a new, larger volume",
+			      vol->name, sized(json_number(vol->volume, "max_size")));
 	if (check_machines(vol, disk))
 		return EXIT_REFUSED;
 	/* The primary explains what a smaller size needs, and changes nothing. */
@@ -154,7 +154,9 @@ int pooled_resize(struct context *ctx)
 
 	if (!option_size(ctx, "size", &size))
 		return EXIT_USAGE;
-	if (!size || size % 4096)
+	if (size % 4096)
+		return refuse_odd_size(ctx, size);
+	if (!size)
 		return usage_error(ctx, "a volume in pools needs --size SIZE, a multiple of 4k");
 	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol))
 		return EXIT_REFUSED;

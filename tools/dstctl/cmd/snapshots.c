@@ -101,18 +101,25 @@ json_t *all_snapshots(struct cluster *cluster)
 	return all;
 }
 
-/* Returns the uuid of the volume that has the name now, or NULL. The first copy counts. */
+/*
+ * Returns the uuid of the volume that has the name now, or NULL. A machine that was away may still
+ * have a copy of a deleted volume, so one that runs goes first.
+ */
 static const char *present_uuid(struct cluster *cluster)
 {
 	const struct machine *m;
+	const char *first = NULL;
 	const json_t *copy;
+	size_t i;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		copy = json_array_get(json_object_get(m->view, "copies"), 0);
-		if (copy)
-			return json_text(copy, "uuid");
+		json_array_foreach(json_object_get(m->view, "copies"), i, copy) {
+			if (cluster_primary(cluster, json_text(copy, "uuid")))
+				return json_text(copy, "uuid");
+			first = first ?: json_text(copy, "uuid");
+		}
 	}
-	return NULL;
+	return first;
 }
 
 /* The tag "clone" of a copy begins with the id of its source. */

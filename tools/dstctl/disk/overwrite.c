@@ -66,6 +66,8 @@ int check_may_overwrite(const struct context *ctx, const char *where, enum disk_
 {
 	if (!is_device_path(where) || !is_block(where))
 		return 0;
+	if (check_answers(where))
+		return EXIT_REFUSED;
 	if (use == IN_POOL && disk_is_busy(where))
 		return refuse_with(EBUSY, "%s is in use", where);
 	if (!option(ctx, "overwrite") &&

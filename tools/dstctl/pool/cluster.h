@@ -45,7 +45,7 @@ bool accepts_connections(const char *uri);
 
 /* cluster_file.c */
 #define CLUSTER_FILE_ADVICE \
-	"Correct the file. If you remove it, work is forgotten of which no other machine has a note"
+	"Correct the file. If you remove it, you lose pending work that only this machine knows of"
 json_t *cluster_file_load(struct file_error *error);
 json_t *cluster_file_read(void);
 void cluster_file_merge(json_t *file, json_t *changes);

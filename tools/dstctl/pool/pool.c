@@ -10,7 +10,7 @@
 #include "pool/keys.h"
 
 static const char *const lv_fields[] = {
-	"lv_uuid", "lv_time", "vg_uuid",
+	"lv_uuid", "lv_time", "devices", "vg_uuid",
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
@@ -133,7 +133,7 @@ bool pool_read(struct pool *pool)
 				    pool_name(pool),
 				    "Attach it again, or run 'dstctl pool remove DISK'");
 	else if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
-		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
+		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'. If it is lost for good, and each volume has a copy in sync elsewhere, run 'dstctl pool remove' and 'dstctl pool create'",
 				    pool_name(pool));
 	if (!pool->error)
 		pool_read_disks(pool);

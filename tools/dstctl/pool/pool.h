@@ -81,6 +81,9 @@ struct pool {
 /* hung_disk.c */
 const char *why_pool_hangs(const struct pool *pool);
 
+/* lost_label.c */
+const char *fence_if_overwritten(const struct pool *pool);
+
 /* lvm.c */
 void lvm_only_watch(void);
 void lvm_start(const struct pool *pool, json_t *command, struct program *program);

@@ -50,7 +50,12 @@ bool pool_load(struct pool *pool)
 		pool->error = "only root can read the pool";
 	else
 		pool->error = why_pool_hangs(pool);
-	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
+	if (pool->error)
+		return false;
+	if (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)))
+		return true;
+	pool->error = fence_if_overwritten(pool) ?: pool->error;
+	return false;
 }
 
 /* Locks and loads the pool, for a command that changes it. */

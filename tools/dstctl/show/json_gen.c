@@ -289,7 +289,7 @@ json_t *policy_fields(const struct dst_policy_info *info)
 	json_object_set_new(json, "callbacks", number_json(info->callbacks));
 	json_object_set_new(json, "volumes", number_json(info->volumes));
 	json_object_set_new(json, "description", text_json(info->description));
-	json_object_set_new(json, "parameters", text_json(info->parameters));
+	json_object_set_new(json, "parameters", lines_json(info->parameters));
 	json_object_set_new(json, "refusal", text_json(info->refusal));
 	return json;
 }

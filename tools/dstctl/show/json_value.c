@@ -100,3 +100,9 @@ json_t *text_json(const char *text)
 {
 	return clean_string(text, "");
 }
+
+/* Like text_json(), for a text that has several lines. */
+json_t *lines_json(const char *text)
+{
+	return clean_string(text, "\n");
+}

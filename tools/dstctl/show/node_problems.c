@@ -164,7 +164,8 @@ static void advise_rejected(json_t *problem, const struct dst_volume_info *volum
 	}
 }
 
-static void advise_acceptance(json_t *problem, const struct dst_node_info *node)
+static void advise_acceptance(json_t *problem, const struct dst_volume_info *volume,
+			      const struct dst_node_info *node)
 {
 	add_advice(problem,
 		   "No other node has its data, and only the running volume knows where that is. DO NOT STOP THE VOLUME");
@@ -172,6 +173,11 @@ static void advise_acceptance(json_t *problem, const struct dst_node_info *node)
 	add_advice(problem,
 		   "Then go on with what the disk has, and check the file system. ANY FILE MAY BE DAMAGED");
 	add_command(problem, "dstctl volume clear %s --accept-data-loss", node->volume);
+	if (volume->copies < 2)
+		return;
+	add_advice(problem,
+		   "An outdated copy may have better data. When it is in sync again, a scrub shows where the copies differ, and you can choose it for the repair");
+	add_command(problem, "dstctl volume scrub %s", node->volume);
 }
 
 static void advise_outdated(json_t *problem, const struct dst_node_info *node)
@@ -193,6 +199,9 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 	} else if (node->flapping && node->connections) {
 		add_advice(problem, "Check its link and its disk. After a repair, end the wait");
 		advise_resume(problem, node);
+	} else if (node->advice == DST_ADVICE_FIREWALL && !node->resync_postponed) {
+		advise_replace(problem, node,
+			       "If its machine runs, check the network and the firewalls. If it is lost for good, replace it");
 	} else if (!node->resync_postponed) { /* else add_resync_problem() has the advice */
 		advise_replace(problem, node, "If it is lost for good, replace it");
 	}
@@ -330,7 +339,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		return;
 	}
 	if (node->overwritten && (node->needed || node->last_holder)) {
-		advise_acceptance(problem, node);
+		advise_acceptance(problem, volume, node);
 		return;
 	}
 	/* A change of the members needs a quorum: advise_no_quorum(). */

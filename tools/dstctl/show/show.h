@@ -68,6 +68,7 @@ json_t *json_find(const json_t *array, const char *key, const char *value);
 json_t *number_json(uint64_t value);
 json_t *strings_json(const char *const *strings, uint32_t nr);
 json_t *text_json(const char *text);
+json_t *lines_json(const char *text);
 json_t *uuid_json(const uint8_t uuid[16]);
 
 /* moves.c */
