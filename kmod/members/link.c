@@ -147,11 +147,15 @@ int dstb_link_settle(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	atomic_t *works = &node->life->works;
 	unsigned long end = jiffies + SETTLE;
 
-	while (!dstb_node_is_up(node) && !wait_var_event_timeout(works, !atomic_read(works), HZ))
+	while (!dstb_node_is_up(node) && !wait_var_event_timeout(works, !atomic_read(works), HZ)) {
+		/* Attempts to reach a dead machine may never pause, but each frees the lock. */
+		if (dstb_life_is_returning(node) && !dstb_endpoint_busy(node->ep))
+			break;
 		if ((time_after(jiffies, end) || fatal_signal_pending(current)) &&
 		    READ_ONCE(node->ep->progress.silent_ms) >= DSTB_SILENT_MS)
 			return dstb_advise(errmsg, -ETIMEDOUT, DST_ADVICE_STATUS,
 					   "the disk of node %u hangs, and stays open until it has ended its requests",
 					   node->number);
+	}
 	return 0;
 }
