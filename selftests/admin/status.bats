@@ -267,8 +267,8 @@ load ../lib/members
 	mkfs.ext4 -q "$(disk c 8)"
 	disk_gone b
 	writes 0
-	because 1 failed "failed .error"
+	because 1 failed "failed .I.O error"
 	refused "not blank|ext4" dstctl node replace v 1 /dev/c
 	sleep 5
-	because 1 failed "failed .error"
+	because 1 failed "failed .I.O error"
 }

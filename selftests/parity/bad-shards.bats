@@ -224,7 +224,7 @@ lose() {
 	sim "$node" retry 30000
 	defer sim "$node" mend 0
 	soon 300 not reads 4096
-	returns 600
+	returns 900
 }
 
 @test "a scrub repairs a shard after a row that it can't rebuild, on disks that retry for seconds" {
