@@ -140,6 +140,7 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 {
 	struct dstb_standby *standby = &att->standby;
 	struct dstb_proxy *proxy = att->proxy;
+	enum dst_advice unused;
 
 	if (standby->asked && time_before(jiffies, standby->asked + HAND_OVER_LIMIT))
 		return true;
@@ -153,7 +154,7 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 		return false;
 	/* The primary stays alive, so its nodes count. */
 	dstb_readiness_poll(att, s, 0, false);
-	if (s->outcome != DSTB_ELECTED || dstb_readiness_abstains(att, &(enum dst_advice) {}))
+	if (s->outcome != DSTB_ELECTED || dstb_readiness_abstains(att, &unused))
 		return false;
 	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {

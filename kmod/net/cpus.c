@@ -8,6 +8,7 @@
 #include <linux/smp.h>
 #include <linux/spinlock.h>
 
+#include "lib/guard.h"
 #include "net/cpus.h"
 
 static DEFINE_PER_CPU(u32 [DSTB_NR_SIDES], cpu_conns);

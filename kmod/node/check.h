@@ -45,7 +45,7 @@ struct dstb_check_io {
  * @ended:	how many of them have ended. Under the lock of the node
  * @least:	the sequence number that a superblock must have at least
  * @canary:	enum dstb_canary
- * @buffers:	of @ios; freed with the node
+ * @buffers:	of @ios
  * @ios:	one for each superblock, and one for the canary
  */
 struct dstb_super_check {
@@ -56,7 +56,7 @@ struct dstb_super_check {
 	u64 least;
 	u8 canary;
 	void *buffers;
-	struct dstb_check_io ios[DST_DISK_COPIES + 1];
+	struct dstb_check_io *ios;
 };
 
 #endif /* _DSTB_NODE_CHECK_H */

@@ -700,6 +700,7 @@ void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
 
 /* super_check.c */
 bool dstb_super_check_init(struct dstb_node *node);
+void dstb_super_check_exit(struct dstb_node *node);
 void dstb_super_check_begin(struct dstb_node *node);
 void dstb_super_check_wait(struct dstb_node *node);
 

@@ -60,7 +60,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct d
 	INIT_WORK(&node->pending.work, dstb_node_pend_work);
 	if (dstb_super_check_init(node) && !set->ops->init_node(node))
 		return node;
-	kfree(node->check.buffers);
+	dstb_super_check_exit(node);
 	kfree(node);
 	return NULL;
 }
@@ -138,7 +138,7 @@ void dstb_node_destroy(struct dstb_node *node)
 {
 	dstb_node_close_for_good(node);
 	kfree(node->life);
-	kfree(node->check.buffers);
+	dstb_super_check_exit(node);
 	kvfree(node->disk.rounds);
 	kfree(node->disk.map.differs[0]);
 	kfree(node->disk.map.differs[1]);

@@ -19,6 +19,7 @@
 
 #define INTERVAL	(30 * HZ)
 #define CANARY		DST_DISK_COPIES	/* its I/O follows those of the superblocks */
+#define NR_IOS		(CANARY + 1)
 #define HEAD_BYTES	4096U
 #define CANARY_BYTES	(DST_DISK_CANARY_SECTORS << SECTOR_SHIFT)
 
@@ -30,7 +31,7 @@ static void end_leg(struct dstb_leg *leg, blk_status_t status)
 	/* The work may run at once, and the node be freed then. It waits for this lock. */
 	guard(spinlock_irqsave)(&node->lock);
 	io->status = status;
-	if (++node->check.ended == ARRAY_SIZE(node->check.ios))
+	if (++node->check.ended == NR_IOS)
 		queue_work(node->set->workers->io, &node->check.work);
 }
 
@@ -203,7 +204,7 @@ static void check_work_fn(struct work_struct *work)
 	u32 i;
 
 	scoped_guard(spinlock_irq, &node->lock) {
-		ended = check->ended == ARRAY_SIZE(check->ios);
+		ended = check->ended == NR_IOS;
 		if (ended)
 			check->ended = 0;
 	}
@@ -214,7 +215,7 @@ static void check_work_fn(struct work_struct *work)
 	}
 	/* Before the legs end, because the node can't get another link or disk until then. */
 	judge(node);
-	for (i = 0; i < ARRAY_SIZE(check->ios); i++)
+	for (i = 0; i < NR_IOS; i++)
 		dstb_node_leg_ended(&check->ios[i].leg, check->ios[i].status);
 	scoped_guard(spinlock_irq, &node->set->lock)
 		WRITE_ONCE(check->running, false);
@@ -230,5 +231,13 @@ bool dstb_super_check_init(struct dstb_node *node)
 	INIT_WORK(&node->check.work, check_work_fn);
 	node->check.due = jiffies;
 	node->check.buffers = kmalloc(DST_DISK_COPIES * HEAD_BYTES + CANARY_BYTES, GFP_KERNEL);
-	return node->check.buffers;
+	node->check.ios = kcalloc(NR_IOS, sizeof(*node->check.ios), GFP_KERNEL);
+	return node->check.buffers && node->check.ios;
+}
+
+/* Frees what dstb_super_check_init() has allocated, also if that has failed. */
+void dstb_super_check_exit(struct dstb_node *node)
+{
+	kfree(node->check.buffers);
+	kfree(node->check.ios);
 }

@@ -31,7 +31,7 @@
 #define DST_DISK_CANARY_SECTOR	(DST_DISK_UNUSED_SECTOR + DST_DISK_UNUSED_SECTORS / 2)
 #define DST_DISK_CANARY_SECTORS	16U	/* more than a block, which may go bad by itself */
 /* 16 bytes. A program that knows of an overwrite puts them in the place of the canary. */
-#define DST_DISK_OVERWRITTEN	"DST OVERWRITTEN"
+#define DST_DISK_OVERWRITTEN	"DST-OVERWRITTEN"
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
 #define DST_DISK_BITMAP_SECTORS	1064U	/* room for DST_DISK_MAX_REGIONS */
 /* With more extents than that, each is a region, and the bitmap is in these last sectors. */

@@ -129,8 +129,9 @@ static int resize(struct pooled *vol, uint64_t size)
 	int status;
 
 	if (size > json_number(vol->volume, "max_size"))
-		return refuse("volume %s can't grow beyond %s, its --max-size. Copy its data to a new, larger volume",
-			      vol->name, sized(json_number(vol->volume, "max_size")));
+		return refuse("volume %s can't grow beyond %s, its --max-size. %s", vol->name,
+			      sized(json_number(vol->volume, "max_size")),
+			      "Copy its data to a new, larger volume");
 	if (check_machines(vol, disk))
 		return EXIT_REFUSED;
 	/* The primary explains what a smaller size needs, and changes nothing. */

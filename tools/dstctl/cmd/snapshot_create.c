@@ -215,7 +215,8 @@ static int report(struct snapshot_job *t)
 		wanted += !json_flag(node, "witness") && !json_is(node, "state", "write-behind");
 	if (nr < wanted)
 		warn("warning: only %zu of %ju copies have this snapshot. %s", nr,
-		     (uintmax_t)wanted, "The others never get it: they are away or not in sync, or their pool can't be read");
+		     (uintmax_t)wanted,
+		     "The others never get it: they are away or not in sync, or their pool can't be read");
 	if (t->vol.ctx->json)
 		return print_json(json_pack("{s:s, s:s, s:s, s:O, s:o}", "volume", t->vol.name,
 					    "snapshot", t->name, "id", t->id, "machines",

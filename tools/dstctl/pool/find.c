@@ -78,7 +78,8 @@ bool lvm_find_disks(struct pool *pool)
 /* Returns true if the output of lvmdevices has the disk of a row. */
 static bool is_listed(const char *list, const json_t *disk)
 {
-	return strstr(list, textf("PVID=%s", join(split(json_text(disk, "pv_uuid"), "-"), "")));
+	return strstr(list ?: "",
+		      textf("PVID=%s", join(split(json_text(disk, "pv_uuid"), "-"), "")));
 }
 
 static void edit_devices_file(const char *option, const char *disk)

@@ -14,9 +14,11 @@
 
 #include "pool/pool.h"
 
-#define DONE_FILE	"lost-label"	/* a lock file. It is not empty once the copies are marked */
+#define DONE_FILE	"lost-label"	/* a lock file; not empty once the copies are marked */
 #define LABEL		"LABELONE"	/* begins one of the first four sectors of a disk of LVM */
 #define LABEL_SECTORS	4
+#define IS_OVERWRITTEN \
+	"another program has overwritten the pool's disk %s, so its copies are not trusted. Keep this machine up until each volume has a copy in sync elsewhere, or you have copied its data. Then reboot, and run 'dstctl pool remove' and 'dstctl pool create' with --overwrite"
 
 /* Returns the paths of the block devices whose folders in sysfs match @pattern. */
 static json_t *devices_at(const char *pattern)
@@ -46,20 +48,18 @@ static const char *dm_attribute(const char *device, const char *which)
 	return textf("%s", text);
 }
 
+/* LVM doubles each hyphen in a name. */
+static const char *escaped(const char *name)
+{
+	const char *rest = strchr(name, '-');
+
+	return rest ? textf("%.*s--%s", (int)(rest - name), name, escaped(rest + 1)) : name;
+}
+
 /* Returns the name that the device mapper has for an LV of the pool's group, or for its start. */
 static const char *dm_name(const struct pool *pool, const char *lv)
 {
-	const char *names[] = { json_text(pool->config, "group"), lv }, *from;
-	char text[4 * NAME_MAX], *to = text;
-	size_t i;
-
-	for (i = 0; i < 2; i++) {
-		for (from = names[i]; *from && from < names[i] + NAME_MAX / 2; *to++ = *from++)
-			if (*from == '-')
-				*to++ = '-';
-		*to++ = i ? '\0' : '-';
-	}
-	return textf("%s", text);
+	return textf("%s-%s", escaped(json_text(pool->config, "group")), escaped(lv));
 }
 
 /* Returns the active device with the data of the thin pool, or NULL. */
@@ -132,14 +132,16 @@ static void distrust_copies(const struct pool *pool, const char *data)
 const char *fence_if_overwritten(const struct pool *pool)
 {
 	const char *data = data_device(pool), *disk;
-	const json_t *disks = data ? relatives(data, "slaves/*") : NULL;
+	const json_t *disks;
 	size_t i;
 
+	if (!data)
+		return NULL;
+	disks = relatives(data, "slaves/*");
 	for (i = 0; (disk = word_at(disks, i)) && !has_lost_label(disk); i++)
 		;
 	if (!disk)
 		return NULL;
 	distrust_copies(pool, data);
-	return textf("another program has overwritten the pool's disk %s, so its copies are not trusted. Keep this machine up until each volume has a copy in sync elsewhere, or you have copied its data. Then reboot, and run 'dstctl pool remove' and 'dstctl pool create' with --overwrite",
-		     disk);
+	return textf(IS_OVERWRITTEN, disk);
 }

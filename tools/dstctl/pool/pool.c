@@ -9,6 +9,9 @@
 
 #include "pool/keys.h"
 
+#define IS_MISSING \
+	"the thin pool %s is missing, or lacks a disk. See 'pvs'. If it is lost for good, and each volume has a copy in sync elsewhere, run 'dstctl pool remove' and 'dstctl pool create'"
+
 static const char *const lv_fields[] = {
 	"lv_uuid", "lv_time", "devices", "vg_uuid",
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
@@ -133,8 +136,7 @@ bool pool_read(struct pool *pool)
 				    pool_name(pool),
 				    "Attach it again, or run 'dstctl pool remove DISK'");
 	else if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
-		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'. If it is lost for good, and each volume has a copy in sync elsewhere, run 'dstctl pool remove' and 'dstctl pool create'",
-				    pool_name(pool));
+		pool->error = textf(IS_MISSING, pool_name(pool));
 	if (!pool->error)
 		pool_read_disks(pool);
 	return !pool->error;
