@@ -170,10 +170,11 @@ void map_watch(void)
 	static int home;
 	bool changed;
 
-	last.there &= volume.status.there && volume.home == home;
+	last.there &= volume.status.there && volume.home == home && !map.stale;
 	if (!volume.status.there || !may_differ(&last, &volume.status))
 		return;
 	nr = read_extents(&volume.status.info, seen);
+	map.stale = !nr;
 	if (!nr)
 		return;
 	last = volume.status;

@@ -408,7 +408,7 @@ static void check_candidates(const struct status *status)
 			     ~status->outdated) | status->last_holders, e;
 
 	if (!status->there || home_is_claimed() || maybe_ruined || changing || excuse ||
-	    volume.unplaced)
+	    volume.unplaced || map.stale)
 		return;
 	/* A primary that steps down calls its nodes outdated, but can record that nowhere. */
 	if (volume.failover_ms && !storing((unsigned int)volume.home))

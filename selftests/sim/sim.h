@@ -426,6 +426,7 @@ struct map {
 	unsigned int journal; /* so many of them come before those with data */
 	unsigned int changes; /* counts how often it has changed */
 	struct extent extents[MAX_EXTENTS];
+	bool stale;		/* it has changed while it was read, so the next watch reads it */
 };
 
 extern struct map map;
