@@ -40,8 +40,9 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	status->located |= BIT(disk);
 	if (info->in_sync && !info->witness)
 		status->recorded |= BIT(disk);
-	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING ||
-	    info->state == DST_NODE_STATE_WRITE_BEHIND)
+	/* No resync runs while a node is recorded as in sync. Its worker is only late to say so. */
+	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_WRITE_BEHIND ||
+	    (info->state == DST_NODE_STATE_SYNCING && !info->in_sync))
 		status->outdated |= BIT(disk);
 	if (info->state == DST_NODE_STATE_WRITE_BEHIND)
 		status->write_behind |= BIT(disk);
