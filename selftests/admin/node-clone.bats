@@ -71,7 +71,7 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 	for write in 1 2 3; do
 		for torn in "" yes; do
 			snap b s
-			run -137 strace -o "$BATS_TEST_TMPDIR/calls" -e pwrite64 -e inject=pwrite64:signal=KILL:when=$write \
+			run -137 strace -o "$BATS_TEST_TMPDIR/calls" -e pwrite64 -e signal=none -e inject=pwrite64:signal=KILL:when=$write \
 				dstctl node clone /dev/s --name c --force
 			[ ! "$torn" ] || raw=1 spoil /dev/s "$(sed -n "${write}s/.*, \([0-9]*\)).*/\1/p" "$BATS_TEST_TMPDIR/calls")" 512
 			dstctl node clone /dev/s --name c --force
