@@ -8,12 +8,14 @@
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/blkdev.h>
+#include <linux/highmem.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
 #include "lib/compat.h"
 #include "lib/trace.h"
 #include "target/target.h"
+#include "uapi/dst_disk.h"
 
 /* ---- replies ---- */
 
@@ -283,6 +285,10 @@ static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 		cmd_done(cmd, cmd->refusal);
 		return;
 	}
+	/* A disk that stores nothing fills no page. It must not seem to have kept its canary. */
+	if (unlikely(cmd->sector == DST_DISK_CANARY_SECTOR) && cmd->op == DST_WIRE_READ)
+		list_for_each_entry(page, &cmd->buf.pages, lru)
+			clear_highpage(page);
 	bio = bio_alloc_bioset(sess->bdev, data ? DIV_ROUND_UP(left, PAGE_SIZE) : 0, cmd_opf(cmd),
 			       GFP_NOIO, &sess->export->bios);
 	bio->bi_iter.bi_sector = cmd->sector;
