@@ -19,7 +19,7 @@ endif
 # The tests of power cuts build only build/history, from a copy of this folder.
 -include ../bpf/flags.mk
 hostile := $(patsubst policy/%.c,build/%.o,$(wildcard policy/hostile/*.bpf.c))
-disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/format/settings.h ../kmod/format/release.h ../kmod/version.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
+disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/format/extensions.h ../kmod/format/settings.h ../kmod/format/release.h ../kmod/version.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
 	../kmod/map/geometry.c ../kmod/map/map.c ../kmod/map/map.h
 peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h

@@ -3,6 +3,7 @@
  * Encodes, decodes and validates superblocks and bitmap sectors. All functions are pure.
  */
 #include "format/superblock.h"
+#include "format/extensions.h"
 #include "lib/name.h"
 
 #ifdef __KERNEL__
@@ -87,10 +88,17 @@ u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost)
 	       nr_lost * sizeof(struct dst_disk_lost);
 }
 
+/* Returns false if the extensions of a later release leave no room for that. */
+bool dstb_super_has_room_for_sums(const struct dstb_super *super)
+{
+	return super->extension_bytes + DSTB_SUMS_BYTES <= DST_DISK_EXTENSION_BYTES;
+}
+
 /* Returns the length of @super when it is encoded. */
 u32 dstb_super_bytes(const struct dstb_super *super)
 {
-	return dstb_disk_bytes(super->label.record.nr, super->nr_lost) + super->extension_bytes;
+	return dstb_disk_bytes(super->label.record.nr, super->nr_lost) + super->extension_bytes +
+	       dstb_sums_bytes(&super->sums);
 }
 
 /**
@@ -243,8 +251,8 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	put_map(disk, super);
 	put_roles(disk, super);
 	put_lost(disk, super);
-	memcpy((u8 *)buf + bytes - super->extension_bytes, super->extensions,
-	       super->extension_bytes);
+	dstb_put_extensions((u8 *)buf + bytes - super->extension_bytes -
+			    dstb_sums_bytes(&super->sums), super);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
 	return bytes;
 }
@@ -460,7 +468,7 @@ static void get_lost(struct dstb_super *super, const struct dst_disk_super *disk
 	}
 }
 
-/* Takes the extensions that are to be kept. Fewer bytes than a header are padding. */
+/* Takes the extensions that are known, or to be kept. Fewer bytes than a header are padding. */
 static const char *get_extensions(struct dstb_super *super, const struct dst_disk_super *disk)
 {
 	u32 at = dstb_disk_bytes(super->label.record.nr, super->nr_lost), size;
@@ -471,7 +479,8 @@ static const char *get_extensions(struct dstb_super *super, const struct dst_dis
 		size = sizeof(*next) + ((le32_to_cpu(next->bytes) + 7) & ~7U);
 		if (le32_to_cpu(next->bytes) > COPY_BYTES || size > le32_to_cpu(disk->bytes) - at)
 			return "length of an extension out of bounds";
-		if (!(le16_to_cpu(next->flags) & DST_DISK_EXTENSION_KEEP))
+		if (dstb_get_sums(&super->sums, next) ||
+		    !(le16_to_cpu(next->flags) & DST_DISK_EXTENSION_KEEP))
 			continue;
 		memcpy(super->extensions + super->extension_bytes, next, size);
 		super->extension_bytes += size;
@@ -701,7 +710,7 @@ static const char *decode_intact(const struct dst_disk_super *disk, struct dstb_
  * @super:	gets the contents; undefined after an error
  *
  * An accepted superblock encodes to the same bytes again, except for its writer, and for the
- * extensions that are not to be kept.
+ * extensions that are known, or not to be kept.
  *
  * Context: any.
  * Return: NULL, or a short description of the error.

@@ -294,6 +294,50 @@ u32 dstb_geometry_stripes_sector(const struct dstb_geometry *geo)
 	return tables_end(geo) - dstb_geometry_stripes_sectors(geo, most_extents(geo));
 }
 
+/* Returns how many pages of the table of sums lie in the metadata area. */
+static u32 early_pages(const struct dstb_geometry *geo)
+{
+	return geo->data_offset == DST_DISK_META_SECTORS ? DST_DISK_EARLY_SUMS : 0;
+}
+
+static u64 slots_end(const struct dstb_geometry *geo, u64 size)
+{
+	return dstb_extent_sectors(geo, dstb_geometry_slots(geo, size));
+}
+
+/**
+ * dstb_geometry_sums_sector() - find a page of the table of sums on a disk
+ * @geo:	the shape of the volume
+ * @size:	the sectors of the data area of that disk
+ * @offset:	in the data area, of a block whose sum the page has
+ *
+ * Return: its first sector.
+ */
+u64 dstb_geometry_sums_sector(const struct dstb_geometry *geo, u64 size, u64 offset)
+{
+	u64 page = offset >> dstb_sums_page_shift(geo);
+
+	if (page < early_pages(geo))
+		return DST_DISK_BITMAP_SECTOR + (page + 1) * DST_DISK_SUMS_PAGE;
+	return geo->data_offset + slots_end(geo, size) +
+	       (page - early_pages(geo)) * DST_DISK_SUMS_PAGE;
+}
+
+/* Returns the sectors that the table of sums needs behind the slots in a data area of @size. */
+u64 dstb_geometry_sums_sectors(const struct dstb_geometry *geo, u64 size)
+{
+	u64 pages = slots_end(geo, size) >> dstb_sums_page_shift(geo);
+
+	return pages > early_pages(geo) ? (pages - early_pages(geo)) * DST_DISK_SUMS_PAGE : 0;
+}
+
+/* Returns the sectors of the smallest disk for the slots in a data area of @size, with sums. */
+u64 dstb_geometry_disk_sectors(const struct dstb_geometry *geo, u64 size)
+{
+	return geo->data_offset + slots_end(geo, size) + dstb_geometry_sums_sectors(geo, size) +
+	       DST_DISK_TAIL_SECTORS;
+}
+
 /**
  * dstb_geometry_max_granules() - measure the room for the map
  * @geo:	the shape of the volume

@@ -389,6 +389,12 @@ static inline bool dstb_map_has_data(const struct dstb_map *map, u64 address)
 	       dstb_subextent_of(&map->geo, address) & 1;
 }
 
+/* Returns log2 of the sectors whose sums are in one page of the table: 4 MiB, or a smaller slot. */
+static inline u32 dstb_sums_page_shift(const struct dstb_geometry *geo)
+{
+	return geo->shift < 13 ? geo->shift : 13;
+}
+
 /* dstb_address_of() for a volume without parity. */
 static inline u64 dstb_copy_address(const struct dstb_geometry *geo, u64 sector, u64 *run)
 {
@@ -423,6 +429,9 @@ u32 dstb_geometry_map_sector(u32 side, u32 granule);
 u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo);
 u32 dstb_geometry_stripes_sectors(const struct dstb_geometry *geo, u32 nr_extents);
 u32 dstb_geometry_stripes_sector(const struct dstb_geometry *geo);
+u64 dstb_geometry_sums_sector(const struct dstb_geometry *geo, u64 size, u64 offset);
+u64 dstb_geometry_sums_sectors(const struct dstb_geometry *geo, u64 size);
+u64 dstb_geometry_disk_sectors(const struct dstb_geometry *geo, u64 size);
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo);
 u32 dstb_geometry_region_shift(const struct dstb_geometry *geo);

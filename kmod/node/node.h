@@ -228,6 +228,25 @@ struct dstb_node_sync {
 };
 
 /**
+ * struct dstb_node_sums - the checksums of a node: docs/dev/checksums.md. Read anywhere
+ * @repaired:	sectors that have failed their sums, and were overwritten with the right data
+ * @other_size:	during a resize, the size of the data area that has a second table; or 0
+ * @recent:	the recent writes of its export at the assembly; NULL if any block may be newer.
+ *		RCU-protected
+ * @is_stale:	its data may be newer than the sums in the stale regions
+ * @was_skipped: it may lack sums of data that it has, because it was given up
+ * @turns:	how often its export is still to be told to forget. Only the write-back uses it
+ */
+struct dstb_node_sums {
+	atomic64_t repaired;
+	u64 other_size;
+	void __rcu *recent;
+	bool is_stale;
+	bool was_skipped;
+	u8 turns;
+};
+
+/**
  * struct dstb_pending - the legs that wait until their node is ready. Under the lock of the node
  * @legs:	oldest first
  * @work:	starts @legs
@@ -261,6 +280,7 @@ struct dstb_pending {
  * @life_state:	enum dstb_life_state. Its worker changes it; read anywhere
  * @life:	its timers and works, for members/life.c; freed with the node
  * @sync:	the resync of the node
+ * @sums:	its checksums
  * @disk:	the disk of the node
  */
 struct dstb_node {
@@ -285,6 +305,7 @@ struct dstb_node {
 	u8 life_state;
 	struct dstb_life *life;
 	struct dstb_node_sync sync;
+	struct dstb_node_sums sums;
 	struct dstb_node_disk disk;
 };
 
@@ -402,11 +423,27 @@ static inline u64 dstb_node_capacity(const struct dstb_geometry *geo, u64 size)
 	return size - min_t(u64, size, geo->data_offset + DST_DISK_TAIL_SECTORS);
 }
 
-/* Like dstb_node_capacity(), but a large volume leaves room: a replacement may be a bit smaller. */
+/*
+ * Like dstb_node_capacity(), but leaves room for the table of sums. A large volume leaves at least
+ * a thousandth, which a replacement may lack.
+ */
 static inline u64 dstb_node_safe_capacity(const struct dstb_geometry *geo, u64 size)
 {
-	return dstb_node_capacity(geo, geo->data_offset == DST_DISK_META_SECTORS ?
-					       size : size - div_u64(size, 1000));
+	u64 margin = geo->data_offset == DST_DISK_META_SECTORS ? 0 : div_u64(size, 1000);
+	u64 most = dstb_node_capacity(geo, size - margin);
+
+	while (most && dstb_geometry_disk_sectors(geo, most) > size)
+		most -= DSTB_ALIGN_SECTORS;
+	return most;
+}
+
+/* Returns the sectors that a disk lacks for the table of sums. Its size may be unknown. */
+static inline u64 dstb_node_lacks_for_sums(const struct dstb_node *node)
+{
+	u64 size = READ_ONCE(node->ep->disk.size);
+	u64 needs = dstb_geometry_disk_sectors(&node->set->map.geo, READ_ONCE(node->data_sectors));
+
+	return size && size < needs && !node->config.witness ? needs - size : 0;
 }
 
 /* Returns the sectors that a witness needs for the map of a volume. */

@@ -426,9 +426,12 @@ enum dst_setting {
 /* A release that does not know the extension writes it again. Without this flag, it drops it. */
 #define DST_DISK_EXTENSION_KEEP	(1U << 0)
 
+#define DST_DISK_EXTENSION_SUMS		1U	/* a struct dst_disk_sums_state; not kept */
+#define DST_DISK_EXTENSION_NO_SUMS	2U	/* no data; kept. Checksums are turned off */
+
 /**
  * struct dst_disk_extension - data of a later release that earlier ones can do without
- * @type:	0 is padding; no other one is defined yet
+ * @type:	0 is padding; else DST_DISK_EXTENSION_SUMS or one that follows it
  * @flags:	DST_DISK_EXTENSION_KEEP. A reader ignores other bits
  * @bytes:	of @data. The next extension begins at the next multiple of 8
  * @data:	names a node by its id, because an earlier release may change the table of nodes
@@ -438,6 +441,60 @@ struct dst_disk_extension {
 	__le16 flags;
 	__le32 bytes;
 	__u8 data[];
+} __attribute__((packed));
+
+#define DST_DISK_SUM_BLOCK	8U	/* sectors that have one sum */
+#define DST_DISK_SUMS		128U	/* in a sector of the table */
+#define DST_DISK_SUM_WORDS	124U
+#define DST_DISK_SUMS_PAGE	8U	/* sectors of the table that are written together */
+/* With DST_DISK_META_SECTORS, the pages of so many slots follow the first block of the bitmap. */
+#define DST_DISK_EARLY_SUMS	128U
+
+/**
+ * struct dst_disk_stamp - orders the versions of a sector of the table of sums
+ * @era:	as in struct dst_disk_sums_state
+ * @count:	grows with each write in that era
+ */
+struct dst_disk_stamp {
+	__le32 era;
+	__le64 count;
+} __attribute__((packed));
+
+/**
+ * struct dst_disk_sums - a sector of the table of sums: docs/dev/checksums.md
+ * @words:	the low 31 bits of each are a sum, or 0 if that is unknown. The high bits are the
+ *		last four sums, least significant first. A sum is the low 31 bits of the crc32c of
+ *		its block, and 1 in place of 0
+ * @stamp:	its version
+ * @crc:	crc32c of the salt, the address of the first block, the shard, each as __le64, and
+ *		the preceding bytes
+ */
+struct dst_disk_sums {
+	__le32 words[DST_DISK_SUM_WORDS];
+	struct dst_disk_stamp stamp;
+	__le32 crc;
+} __attribute__((packed, aligned(8)));
+
+/* A rescue has left stale regions, in which the recent writes of the exports prove nothing. */
+#define DST_DISK_SUMS_RESCUED	(1U << 0)
+#define DST_DISK_ALL_SUMMED	(~0ULL)
+
+/**
+ * struct dst_disk_sums_state - the volume has checksums
+ * @salt:	random, and not 0
+ * @summed:	the summing pass has got to this address; or DST_DISK_ALL_SUMMED
+ * @floor:	sectors with an earlier stamp are void
+ * @era:	grows with each assembly
+ * @flags:	DST_DISK_SUMS_RESCUED. A reader ignores other bits
+ * @reserved:	0
+ */
+struct dst_disk_sums_state {
+	__le64 salt;
+	__le64 summed;
+	struct dst_disk_stamp floor;
+	__le32 era;
+	__le32 flags;
+	__le32 reserved;
 } __attribute__((packed));
 
 /**

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The codec of the extensions of a superblock that this release knows. Only for superblock.c.
+ */
+#ifndef _DSTB_EXTENSIONS_H
+#define _DSTB_EXTENSIONS_H
+
+#include "format/superblock.h"
+
+#define DSTB_SUMS_BYTES	(sizeof(struct dst_disk_extension) + sizeof(struct dst_disk_sums_state))
+
+/* Returns the length of the extension that says whether a volume has checksums. */
+static inline u32 dstb_sums_bytes(const struct dstb_sums_state *sums)
+{
+	return sums->salt ? DSTB_SUMS_BYTES : sums->off ? sizeof(struct dst_disk_extension) : 0;
+}
+
+static inline void dstb_put_extensions(u8 *to, const struct dstb_super *super)
+{
+	struct dst_disk_extension *own = (void *)(to + super->extension_bytes);
+	struct dst_disk_sums_state *state = (void *)own->data;
+	const struct dstb_sums_state *sums = &super->sums;
+
+	memcpy(to, super->extensions, super->extension_bytes);
+	if (sums->salt) {
+		own->type = cpu_to_le16(DST_DISK_EXTENSION_SUMS);
+		own->bytes = cpu_to_le32(sizeof(*state));
+		state->salt = cpu_to_le64(sums->salt);
+		state->summed = cpu_to_le64(sums->summed);
+		state->floor = dstb_stamp_encode(sums->floor);
+		state->era = cpu_to_le32(sums->era);
+		state->flags = cpu_to_le32(sums->rescued ? DST_DISK_SUMS_RESCUED : 0);
+	} else if (sums->off) {
+		own->type = cpu_to_le16(DST_DISK_EXTENSION_NO_SUMS);
+		own->flags = cpu_to_le16(DST_DISK_EXTENSION_KEEP);
+	}
+}
+
+/* Returns false for an extension that says nothing about checksums. The last one counts. */
+static inline bool dstb_get_sums(struct dstb_sums_state *sums,
+				 const struct dst_disk_extension *extension)
+{
+	const struct dst_disk_sums_state *state = (const void *)extension->data;
+	u32 type = le16_to_cpu(extension->type);
+
+	if (type == DST_DISK_EXTENSION_SUMS && le32_to_cpu(extension->bytes) >= sizeof(*state)) {
+		sums->salt = le64_to_cpu(state->salt);
+		sums->summed = le64_to_cpu(state->summed);
+		sums->floor = dstb_stamp_decode(state->floor);
+		sums->era = le32_to_cpu(state->era);
+		sums->rescued = le32_to_cpu(state->flags) & DST_DISK_SUMS_RESCUED;
+		sums->off = false;
+		return true;
+	}
+	if (type != DST_DISK_EXTENSION_NO_SUMS)
+		return false;
+	memset(sums, 0, sizeof(*sums));
+	sums->off = true;
+	return true;
+}
+
+#endif /* _DSTB_EXTENSIONS_H */
