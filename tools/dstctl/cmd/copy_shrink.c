@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl copy shrink: gives the end of a copy back to the pool. The copy's own superblock must say
- * that no slot is there, so no argument can make this cut data.
+ * that no slot and no checksum is there, so no argument can make this cut data.
  */
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -24,11 +24,14 @@ static int tail_is_unused(void *arg)
 {
 	static struct dstb_super super;
 	const struct cut *cut = arg;
+	uint64_t slots;
 
-	return disk_read_super(cut->device, &super) == DSTB_DISK_VALID &&
-	       !super.label.record.nr_before &&
-	       ((super.geo.data_offset + super.nodes[super.index].size) << 9) + TAIL_BYTES <=
-	       cut->size;
+	if (disk_read_super(cut->device, &super) != DSTB_DISK_VALID || super.label.record.nr_before)
+		return false;
+	slots = super.nodes[super.index].size;
+	if (super.sums.salt && dstb_geometry_disk_sectors(&super.geo, slots) << 9 > cut->size)
+		return false;
+	return ((super.geo.data_offset + slots) << 9) + TAIL_BYTES <= cut->size;
 }
 
 /*

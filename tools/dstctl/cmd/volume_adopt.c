@@ -61,14 +61,16 @@ static int choose_size(const struct request *r, struct adoption *a, const struct
 	return adoption_shape(a, size, r->limit);
 }
 
+/* The advice includes room for the checksums. Without only that, the status says what to add. */
 static int check_room(const struct adoption *a, const struct contents *found)
 {
-	uint64_t extent = dstb_extent_sectors(&a->geo, 1) << 9, needs = adoption_needs(a);
+	uint64_t extent = dstb_extent_sectors(&a->geo, 1) << 9;
+	uint64_t needs = dstb_geometry_disk_sectors(&a->geo, dstb_address_end(&a->geo)) << 9;
 	uint64_t overhead = needs - (dstb_address_end(&a->geo) << 9);
 	uintmax_t missing = (needs - a->bytes + MIB - 1) / MIB;
 	char shrink[MESSAGE_SIZE] = "";
 
-	if (needs <= a->bytes)
+	if (adoption_needs(a) <= a->bytes)
 		return 0;
 	if (found->exact && strcmp(found->type, "xfs") && a->bytes >= overhead + extent)
 		snprintf(shrink, sizeof(shrink), ". Or shrink its file system: 'resize2fs %s %juM'",

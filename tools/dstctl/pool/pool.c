@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "pool/keys.h"
@@ -389,16 +390,21 @@ const char *half_deleted_text(const json_t *copy)
 		     "--tag state=ready' and 'dstctl config restore' on each of its machines");
 }
 
-/* Returns the bytes of a disk for @size bytes of a volume. A witness has none of them. */
+/* Returns the bytes of a disk for @size bytes of a volume and their checksums; 0 for a witness. */
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size)
 {
-	uint64_t unit = extent_size ?: MIB;
+	uint64_t unit = extent_size ?: MIB, spare;
+	const struct dstb_geometry geo = {
+		.data_offset = (u32)(data_offset >> 9), .shift = (u8)__builtin_ctzll(unit >> 9),
+	};
 
-	size = data_offset + (size + unit - 1) / unit * unit + (DST_DISK_TAIL_SECTORS << 9);
-	if (data_offset == DST_DISK_META_SECTORS << 9)
-		return size;
+	size = roundup(size, unit);
+	spare = roundup(dstb_geometry_sums_sectors(&geo, size >> 9) << 9, MIB);
+	size += data_offset + (DST_DISK_TAIL_SECTORS << 9);
 	/* A large volume leaves a thousandth of a disk unused: see dstb_node_safe_capacity(). */
-	return size + (size / 999 / MIB + 1) * MIB;
+	if (geo.data_offset != DST_DISK_META_SECTORS)
+		spare = MAX(spare, (size / 999 / MIB + 1) * MIB);
+	return size + spare;
 }
 
 /* Like disk_size_for(), for a new volume with @data shards or 0. @max_size may be 0. */
