@@ -155,8 +155,8 @@ static void make_record(struct cloning *c)
 	     i++)
 		if (c->stays[i] || dstb_has_parity(&c->old.geo))
 			add_node(c, i);
-	/* Several copies may differ where the bitmap says so, for example after a failed write. */
-	record->flags = record->nr == 1 ? DST_DISK_CLEAN : 0;
+	/* Where the bitmap says so, copies may differ, and checksums may be older than the data. */
+	record->flags = record->nr == 1 && !c->old.sums.salt ? DST_DISK_CLEAN : 0;
 	/* Otherwise "sites" would make each node that is added without a zone asynchronous. */
 	if (record->nr == 1)
 		c->new.nodes[0].zone = 0;
@@ -254,6 +254,8 @@ static void make_super(struct cloning *c)
 	new->format = old->format;
 	new->geo = old->geo;
 	new->journal = old->journal;
+	/* The checksums stay valid, because each node keeps its size and its slots. */
+	new->sums = old->sums;
 	new->settings = old->settings;
 	/* The host must not scan a clone: it has the labels and volume groups of its origin. */
 	new->settings.of[DST_SET_SCAN_CONTENTS] = 0;
