@@ -134,7 +134,10 @@ static int write_from(const char *path, const json_t *volume, struct update *upd
 	return update->target < 0;
 }
 
-/* Closes the snapshot afterwards, unless it was open. The pool is unlocked during the writes. */
+/*
+ * Only a machine with DST 1.0 asks for this. It verifies no checksums. Closes the snapshot
+ * afterwards, unless it was open. The pool is unlocked during the writes.
+ */
 static int write_from_snapshot(const char *name, const json_t *volume, struct update *update)
 {
 	struct pool pool;

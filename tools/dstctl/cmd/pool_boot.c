@@ -69,6 +69,9 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	}
 	json_array_append(json_object_get(config, "exports"),
 			  export_of_copy(pool, name, json_text(copy, "key")));
+	/* The status reports the unfinished rollback, whose repetition removes its clone. */
+	if (*json_text(copy, "rollback"))
+		return 0;
 	if (json_is(copy, "state", "new")) {
 		warn("warning: the copy %s is not ready, and starts no volume. %s", name,
 		     "Repeat the 'volume create', 'volume clone' or 'node replace' that was interrupted");

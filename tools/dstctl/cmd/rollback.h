@@ -47,7 +47,7 @@ static inline json_t *mark_words(const struct rollback *r, uint64_t mark)
 }
 
 /* rollback_clone.c */
-int start_rollback_clone(struct rollback *r, const struct machine *but);
+int start_rollback_clone(struct rollback *r);
 int remove_rollback_clone(struct rollback *r);
 
 /* rollback_data.c */

@@ -100,12 +100,12 @@ static const char *next_word(struct cursor *c, uint64_t goal)
 	return textf("%s", word);
 }
 
-static int write_batch(struct rollback *r, const char *from, struct cursor *c, uint64_t sectors)
+static int write_batch(struct rollback *r, struct cursor *c, uint64_t sectors)
 {
 	uint64_t goal = MIN(c->total, c->done + sectors);
 	json_t *command = mark_words(r, r->mark);
 
-	json_array_extend(command, WORDS("--from", from));
+	json_array_extend(command, WORDS("--from", "clone"));
 	while (c->done < goal && json_array_size(command) < BATCH_WORDS)
 		json_array_extend(command, WORDS(next_word(c, goal)));
 	return run_on_primary(r, command);
@@ -120,7 +120,8 @@ static void print_progress(const struct rollback *r, const struct cursor *c)
 	fflush(stdout);
 }
 
-static int write_all(struct rollback *r, const char *from)
+/* Writes the ranges from the clone. */
+int write_rollback(struct rollback *r)
 {
 	uint64_t batch = FIRST_BATCH, unreadable = 0, bad_offset = 0;
 	struct cursor c = { .ranges = &r->ranges };
@@ -132,7 +133,7 @@ static int write_all(struct rollback *r, const char *from)
 		c.total += r->ranges.all[i].end - r->ranges.all[i].start;
 	while (c.done < c.total && unreadable < MAX_UNREADABLE) {
 		start = now_ms();
-		if (write_batch(r, from, &c, batch))
+		if (write_batch(r, &c, batch))
 			return EXIT_REFUSED;
 		result = r->vol->primary->result;
 		r->changed += json_number(result, "changed");
@@ -147,17 +148,4 @@ static int write_all(struct rollback *r, const char *from)
 	return refuse_with(EIO, "%s can't read %s of the snapshot, first at byte %ju%s",
 			   r->vol->primary->name, sized(unreadable), (uintmax_t)bad_offset,
 			   c.done < c.total ? "" : ". All else is rolled back");
-}
-
-/* Writes the ranges. If that fails with the primary's own snapshot, it tries the others. */
-int write_rollback(struct rollback *r)
-{
-	if (r->cloned)
-		return write_all(r, "clone");
-	if (!write_all(r, json_text(r->snapshot, "name")))
-		return 0;
-	if (r->vol->primary->away || start_rollback_clone(r, r->vol->primary))
-		return EXIT_REFUSED;
-	warn("warning: trying again with the snapshot of the other machines");
-	return write_all(r, "clone");
 }

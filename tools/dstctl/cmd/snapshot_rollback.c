@@ -263,9 +263,7 @@ static int prepare(struct rollback *r, uint64_t mark)
 	find_rollback_ranges(r);
 	if (needs_before(r) && (check_room_for_writes(r) || take_snapshot(&before)))
 		return refuse_before(r);
-	if (ready_on(r->vol->primary, r->snapshot) && !lvm_number(r->snapshot, "data_shards"))
-		return 0;
-	return start_rollback_clone(r, NULL);
+	return start_rollback_clone(r);
 }
 
 /* Ends a rollback that has not changed the data, and deletes its "before-rollback" snapshot. */
