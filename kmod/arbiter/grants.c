@@ -63,6 +63,9 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 	lim->epoch = dstb_target_random_id();
 	lim->depth = min_t(u32, le16_to_cpu(hello->depth), DSTB_TARGET_DEPTH);
 	lim->features = le32_to_cpu(hello->features) & DSTB_WIRE_FEATURES;
+	/* A shared export does not own its disk, so it may not see all writes. */
+	if (grant->held.role != DST_WIRE_WRITER || grant->arbiter->config.shared)
+		lim->features &= ~DST_WIRE_FEAT_RECENT;
 	grant->window = min(le32_to_cpu(hello->window), window) & ~(DST_WIRE_UNIT - 1);
 	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
 	lim->read_only |= grant->held.role == DST_WIRE_READER;

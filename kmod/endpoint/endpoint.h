@@ -20,6 +20,7 @@
 
 struct dstb_export;
 struct dstb_local_session;
+struct dstb_recent;
 
 /* A disk has metadata, whole MiB of data, and an unused tail: docs/dev/recovery.md. */
 #define DSTB_ALIGN_SECTORS	2048U
@@ -231,6 +232,7 @@ struct dstb_endpoint_disk {
  * @silent_since: jiffies since which it had been silent when its I/O timed out
  * @attached:	the session with a local export
  * @holes:	the unwritten ranges of that export, or NULL
+ * @recent:	its recent writes, or NULL
  * @ended:	the local export has ended that session
  * @unzeroed:	legs whose WRITE_ZEROES has failed. Under the lock of the endpoint
  * @zero_work:	sends @unzeroed again, as writes
@@ -245,6 +247,7 @@ struct dstb_endpoint_local {
 	unsigned long silent_since;
 	struct dstb_local_session *attached;
 	struct dstb_holes *holes;
+	struct dstb_recent *recent;
 	bool ended;
 	struct list_head unzeroed;
 	struct work_struct zero_work;
@@ -520,6 +523,7 @@ void dstb_distance_flushed(struct dstb_endpoint *ep);
 bool dstb_distance_writes_through(struct dstb_endpoint *ep, const struct dstb_leg *leg);
 
 /* export.c */
+blk_status_t dstb_endpoint_handle_recent(const struct dstb_leg *leg);
 int dstb_endpoint_enter_export(struct dstb_endpoint *ep, struct dstb_export *exp,
 			       struct dstb_errmsg *errmsg);
 

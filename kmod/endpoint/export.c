@@ -42,6 +42,7 @@ static void export_close(struct dstb_endpoint *ep)
 		return;
 	dstb_bdev_drain(ep);
 	ep->local.holes = NULL;
+	WRITE_ONCE(ep->local.recent, NULL);
 	scoped_guard(spinlock_irq, &ping_lock)
 		WRITE_ONCE(ep->local.attached, NULL);
 	dstb_export_leave(attached, READ_ONCE(ep->group->client->bye_flags));
@@ -76,9 +77,38 @@ static int attach(struct dstb_endpoint *ep, struct dstb_export *exp, struct dstb
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	ep->local.holes = exp->holes;
+	WRITE_ONCE(ep->local.recent, exp->recent);
 	smp_store_release(&ep->local.attached, attached); /* pairs with export_report() */
 	ep->disk.target.has_rival = attached->sess.grant.has_rival;
 	return 0;
+}
+
+/* Executes DSTB_OP_RECENT or DSTB_OP_FORGET for an open local disk or export. Process context. */
+blk_status_t dstb_endpoint_handle_recent(const struct dstb_leg *leg)
+{
+	const struct dstb_endpoint *ep = leg->ep;
+	/* pairs with attach() */
+	const struct dstb_local_session *attached = smp_load_acquire(&ep->local.attached);
+	struct bvec_iter iter;
+	struct bio_vec vec;
+	u32 done = 0;
+	void *to;
+
+	if (!attached || !ep->local.recent || attached->sess.grant.held.role != DST_WIRE_WRITER)
+		return BLK_STS_NOTSUPP;
+	if (READ_ONCE(ep->local.ended))
+		return BLK_STS_TRANSPORT;
+	if (leg->req->op == DSTB_OP_FORGET) {
+		dstb_export_forget(attached->sess.export);
+		return BLK_STS_OK;
+	}
+	bio_for_each_segment(vec, leg->req->data, iter) {
+		to = bvec_kmap_local(&vec);
+		dstb_recent_read(ep->local.recent, done, to, vec.bv_len);
+		kunmap_local(to);
+		done += vec.bv_len;
+	}
+	return BLK_STS_OK;
 }
 
 /**

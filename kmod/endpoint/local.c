@@ -6,6 +6,7 @@
 #include <linux/blkdev.h>
 #include <linux/ioprio.h>
 
+#include "arbiter/recent.h"
 #include "endpoint/endpoint.h"
 #include "lib/compat.h"
 
@@ -171,6 +172,15 @@ static noinline void retry_as_write(struct dstb_leg *leg, blk_status_t status)
 	spin_unlock_irqrestore(&ep->lock, flags);
 }
 
+/* After a failed write or flush, the disk may have lost other writes, too. */
+static noinline void note_failure(const struct dstb_leg *leg, enum req_op op, blk_status_t status)
+{
+	struct dstb_recent *recent = READ_ONCE(leg->ep->local.recent);
+
+	if (recent && op == REQ_OP_WRITE && status != BLK_STS_AGAIN)
+		dstb_recent_note_all(recent);
+}
+
 /* The disk has ended the bio of a leg, which had @op. */
 static void end_leg(struct dstb_leg *leg, enum req_op op, blk_status_t status)
 {
@@ -178,6 +188,8 @@ static void end_leg(struct dstb_leg *leg, enum req_op op, blk_status_t status)
 		retry_as_write(leg, status);
 		return;
 	}
+	if (unlikely(status))
+		note_failure(leg, op, status);
 	/* BLK_STS_TRANSPORT would mean that DST reconnects the disk. Here the disk has failed. */
 	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 }
@@ -363,6 +375,7 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 {
 	struct dstb_request *req = leg->req;
 	struct block_device *bdev = READ_ONCE(leg->ep->local.bdev);
+	struct dstb_recent *recent = READ_ONCE(leg->ep->local.recent);
 	struct bio *bio = &leg->bio;
 
 	/* The endpoint is being reopened. */
@@ -370,6 +383,12 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 		dstb_leg_give_back(leg);
 		return;
 	}
+	if (unlikely(dstb_leg_is_for_export(leg))) {
+		dstb_leg_end(leg, dstb_endpoint_handle_recent(leg));
+		return;
+	}
+	if (recent && op_is_write(req->op))
+		dstb_recent_note(recent, leg->sector, req->nr_sectors);
 	/*
 	 * Only a request with other copies can end without this disk. Without memory, the leg
 	 * waits. Zeroes for a thin disk need the tracker, too.

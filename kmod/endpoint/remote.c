@@ -206,6 +206,8 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
 	const struct dstb_wire_limits *lim = &session->limits;
 	const struct dstb_request *req = leg->req;
 
+	if (unlikely(dstb_leg_is_for_export(leg)))
+		return lim->features & DST_WIRE_FEAT_RECENT;
 	if (req->op == REQ_OP_DISCARD)
 		return req->nr_sectors <= lim->max_discard;
 	return req->op != REQ_OP_WRITE_ZEROES || req->nr_sectors <= lim->max_write_zeroes;

@@ -16,7 +16,7 @@
 #define BYE_FLAGS	(DST_WIRE_F_RELEASE | DST_WIRE_F_HAND_OVER)
 #define ORDER_FLAGS	(DST_WIRE_F_ORDERED | DST_WIRE_F_BARRIER)
 #define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP | BYE_FLAGS | \
-			 DST_WIRE_F_READY | ORDER_FLAGS | DST_WIRE_F_COMPARE)
+			 DST_WIRE_F_READY | ORDER_FLAGS | DST_WIRE_F_COMPARE | DST_WIRE_F_RECENT)
 
 /**
  * dstb_wire_crc() - compute the checksum of a payload, fragment by fragment
@@ -94,7 +94,7 @@ const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_ms
 	msg->length = le32_to_cpu(hdr->length);
 	msg->payload_crc = le32_to_cpu(hdr->payload_crc);
 	msg->epoch = le64_to_cpu(hdr->epoch);
-	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_CHALLENGE)
+	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_FORGET)
 		return "unknown opcode";
 	if (msg->flags & ~ALL_FLAGS)
 		return "unknown flag";
@@ -128,6 +128,20 @@ static const char *check_range(const struct dstb_wire_msg *msg, u32 max,
 	if (!range_ok(msg->sector, msg->length, lim))
 		return "sector out of bounds";
 	return NULL;
+}
+
+static const char *check_recent(const struct dstb_wire_msg *msg, const struct dstb_wire_limits *lim)
+{
+	const struct dstb_wire_limits filter = {
+		.size = DST_WIRE_RECENT_BYTES >> 9, .max_request = lim->max_request,
+		.block_size = 512,
+	};
+
+	if (!(lim->features & DST_WIRE_FEAT_RECENT))
+		return "recent writes were not negotiated";
+	if (msg->op == DST_WIRE_READ)
+		return check_data(msg, &filter);
+	return msg->length || msg->sector ? "FORGET with a range" : NULL;
 }
 
 /**
@@ -166,8 +180,12 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
+		flags = DST_WIRE_F_RECENT;
+		why = msg->flags & flags ? check_recent(msg, lim) : check_data(msg, lim);
+		break;
+	case DST_WIRE_FORGET:
 		flags = 0;
-		why = check_data(msg, lim);
+		why = check_recent(msg, lim);
 		break;
 	case DST_WIRE_WRITE:
 		flags |= DST_WIRE_F_FUA | DST_WIRE_F_COMPARE;

@@ -15,7 +15,7 @@
 #include "uapi/dst_wire.h"
 
 /* The optional features that this module supports, as initiator and as target. */
-#define DSTB_WIRE_FEATURES	DST_WIRE_FEAT_DATA_DIGEST
+#define DSTB_WIRE_FEATURES	(DST_WIRE_FEAT_DATA_DIGEST | DST_WIRE_FEAT_RECENT)
 
 /* A decoded header, in the CPU's byte order. struct dst_wire_hdr describes the members. */
 struct dstb_wire_msg {

@@ -52,7 +52,8 @@ struct handshake {
 
 static u32 wanted_features(const struct dstb_session_config *cfg)
 {
-	return cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0;
+	return (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0) |
+	       (cfg->metadata && cfg->role == DST_WIRE_WRITER ? DST_WIRE_FEAT_RECENT : 0);
 }
 
 static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,

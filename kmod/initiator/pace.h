@@ -47,7 +47,9 @@ struct dstb_pace {
 /* Returns the bytes that a leg reads or writes. */
 static inline u32 dstb_leg_bytes(const struct dstb_leg *leg)
 {
-	return leg->req->op == REQ_OP_READ || leg->req->op == REQ_OP_WRITE ?
+	enum req_op op = leg->req->op;
+
+	return op == REQ_OP_READ || op == REQ_OP_WRITE || op == DSTB_OP_RECENT ?
 	       leg->req->nr_sectors << SECTOR_SHIFT : 0;
 }
 
@@ -61,7 +63,7 @@ static inline enum dstb_io_class_kind dstb_io_class_of(const struct dstb_request
 		return DSTB_CLASS_ERASE;
 	if (req->nr_sectors < DSTB_LARGE_BYTES >> SECTOR_SHIFT)
 		return DSTB_CLASS_NONE;
-	if (req->op == REQ_OP_READ)
+	if (!op_is_write(req->op))
 		return stream ? DSTB_CLASS_READ : DSTB_CLASS_SHORT_READ;
 	return stream ? DSTB_CLASS_WRITE : DSTB_CLASS_SHORT_WRITE;
 }

@@ -12,6 +12,10 @@ struct dstb_leg_counts;
 struct dstb_leg;
 struct dstb_node;
 
+/* Legs for the recent writes of an export. No disk gets them. */
+#define DSTB_OP_RECENT	REQ_OP_DRV_IN	/* reads the filter */
+#define DSTB_OP_FORGET	REQ_OP_DRV_OUT
+
 /* The nodes to which a request may go. */
 enum dstb_reach {
 	DSTB_REACH_READY,
@@ -138,6 +142,11 @@ static inline void dstb_oldest_add(struct dstb_oldest *oldest, unsigned long sen
 	if (!oldest->nr || time_before(sent, oldest->sent))
 		*oldest = (struct dstb_oldest) { .sent = sent };
 	oldest->nr += sent == oldest->sent;
+}
+
+static inline bool dstb_leg_is_for_export(const struct dstb_leg *leg)
+{
+	return leg->req->op == DSTB_OP_RECENT || leg->req->op == DSTB_OP_FORGET;
 }
 
 static inline bool dstb_leg_has_fua(const struct dstb_leg *leg)

@@ -28,6 +28,16 @@
 #define atomic_t		int
 #define atomic_read(ptr)	(*(ptr))
 #define atomic_add(n, ptr)	(*(ptr) += (n))
+#define atomic64_t		u64
+#define atomic64_read(ptr)	(*(ptr))
+#define atomic64_or(bits, ptr)	(*(ptr) |= (bits))
+#define smp_load_acquire(ptr)	(*(ptr))	/* as for smp_rmb */
+#define smp_store_release(ptr, value) (*(ptr) = (value)) /* likewise */
+
+static inline u64 rol64(u64 word, unsigned int shift)
+{
+	return word << (shift & 63) | word >> (-shift & 63);
+}
 
 /* The program defines these two. The clock counts milliseconds, and never goes back. */
 unsigned long dstb_user_clock(void);

@@ -11,6 +11,7 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
+#include "arbiter/recent.h"
 #include "format/superblock.h"
 #include "lib/meter.h"
 #include "lib/zeroes.h"
@@ -700,6 +701,10 @@ int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 void dstb_node_update_depth(const struct dstb_node *node);
 void dstb_node_close_for_good(struct dstb_node *node);
 void dstb_node_destroy(struct dstb_node *node);
+
+/* recent.c. dstb_recent_has() is in arbiter/recent.h */
+void *dstb_node_read_recent(struct dstb_node *node);
+bool dstb_node_forget_recent(struct dstb_node *node);
 
 /* room.c */
 void dstb_room_refused(const struct dstb_leg *leg);

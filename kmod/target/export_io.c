@@ -180,7 +180,10 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 static void note_error(struct dstb_tconn *tc, const struct bio *bio)
 {
 	const struct dstb_forward *forward = tc->session->forward;
+	struct dstb_recent *recent = tc->session->export->recent;
 
+	if (recent && !forward && bio_op(bio) == REQ_OP_WRITE)
+		dstb_recent_note_all(recent);
 	/* A reply on a broken connection is never sent. So the standby repeats its command. */
 	if (forward && READ_ONCE(forward->client->dead))
 		dstb_conn_fail(&tc->conn, "this machine is no longer the primary");
@@ -272,6 +275,24 @@ static noinline void handle_special(const struct dstb_cmd *cmd, struct bio *bio,
 	submit_bio(bio);
 }
 
+/* Executes a FORGET, or a READ of the recent writes. */
+static noinline void handle_recent(struct dstb_cmd *cmd)
+{
+	struct dstb_export *exp = cmd->tc->session->export;
+	u32 done = 0, len;
+	struct page *page;
+
+	if (cmd->op == DST_WIRE_FORGET)
+		dstb_export_forget(exp);
+	list_for_each_entry(page, &cmd->buf.pages, lru) {
+		len = min_t(u32, cmd->length - done, PAGE_SIZE);
+		dstb_recent_read(exp->recent, (cmd->sector << SECTOR_SHIFT) + done,
+				 page_address(page), len);
+		done += len;
+	}
+	cmd_done(cmd, DST_WIRE_OK);
+}
+
 /* With @failed, the device has failed the command as a WRITE_ZEROES. */
 static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 {
@@ -283,6 +304,10 @@ static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 
 	if (unlikely(cmd->refusal)) {
 		cmd_done(cmd, cmd->refusal);
+		return;
+	}
+	if (unlikely(cmd->op == DST_WIRE_FORGET || cmd->flags & DST_WIRE_F_RECENT)) {
+		handle_recent(cmd);
 		return;
 	}
 	/* A disk that stores nothing fills no page. It must not seem to have kept its canary. */
@@ -300,6 +325,8 @@ static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 	}
 	if (!data && cmd->op != DST_WIRE_FLUSH)
 		bio->bi_iter.bi_size = cmd->length << 9;
+	if (cmd->op != DST_WIRE_READ && cmd->length && sess->export->recent && !sess->forward)
+		dstb_recent_note(sess->export->recent, cmd->sector, bio_sectors(bio));
 	if (unlikely(sess->export->holes) && !sess->forward &&
 	    dstb_holes_absorb(sess->export->holes, bio))
 		bio_endio(bio);

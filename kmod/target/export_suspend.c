@@ -241,6 +241,8 @@ static int resume(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 	if (!exp->arb.suspended)
 		return dstb_error(errmsg, -EALREADY, "export '%s' is not suspended", name);
 	exp->arb.suspended = false;
+	if (exp->recent)
+		dstb_recent_note_all(exp->recent);
 	/* A new instance number tells the initiators that cached writes may be lost. */
 	if (exp->unflushed)
 		exp->instance = dstb_target_random_id();

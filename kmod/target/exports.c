@@ -60,7 +60,9 @@ static int open_device(struct dstb_export *exp, void *holder, struct dstb_errmsg
 		return dstb_error(errmsg, -ENODEV, "%s has size 0", cfg->path);
 	if (exclusive && cfg->empty && cfg->provisioning == DST_PROVISIONING_THIN)
 		exp->holes = dstb_holes_new(exp->bdev);
-	return 0;
+	if (exclusive)
+		exp->recent = kvzalloc(sizeof(*exp->recent), GFP_KERNEL);
+	return exclusive && !exp->recent ? -ENOMEM : 0;
 }
 
 /* Returns the longest range that a command may have, if the device takes @max sectors at a time. */
@@ -177,6 +179,7 @@ static void export_release(struct kref *kref)
 	struct dstb_export *exp = container_of(kref, struct dstb_export, kref);
 
 	kvfree(exp->holes);
+	kvfree(exp->recent);
 	kfree_rcu(exp, rcu);
 	module_put(THIS_MODULE);
 }
@@ -385,6 +388,7 @@ struct dstb_export *dstb_export_prepare(struct net *net, const struct dstb_expor
 	dstb_arbiter_init(&exp->arb, &dstb_target_ops, cfg);
 	exp->net = net;
 	exp->instance = dstb_target_random_id();
+	spin_lock_init(&exp->forget_lock);
 	init_waitqueue_head(&exp->gone);
 	INIT_WORK(&exp->finish_work, finish_work_fn);
 

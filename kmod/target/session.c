@@ -104,6 +104,16 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 }
 
+/* A new export, or one that may have lost its cache, may have changed anywhere. */
+static void note_instance(struct dstb_export *exp)
+{
+	u64 instance = dstb_disk_instance(exp->bdev, exp->instance);
+
+	if (exp->recent && exp->recent_instance != instance)
+		dstb_recent_note_all(exp->recent);
+	exp->recent_instance = instance;
+}
+
 /* Adds a session to its export. */
 void dstb_tsession_opened(struct dstb_tsession *sess)
 {
@@ -116,8 +126,10 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 	else
 		exp->disk_sessions++;
 	dstb_event_session(exp->net, exp->arb.config.name, "", "open", sess->grant.volume);
-	if (sess->grant.held.role == DST_WIRE_WRITER)
+	if (sess->grant.held.role == DST_WIRE_WRITER) {
 		dstb_holes_resume(exp->holes, exp->bdev);
+		note_instance(exp);
+	}
 }
 
 static void leave_forward(struct dstb_tsession *sess)

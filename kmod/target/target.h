@@ -23,6 +23,7 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/order.h"
+#include "arbiter/recent.h"
 #include "lib/device.h"
 #include "lib/thin.h"
 #include "lib/zeroes.h"
@@ -69,6 +70,9 @@ struct dstb_export {
 	struct bio_set bios;
 	struct dstb_thin thin;		/* on @wq */
 	struct dstb_holes *holes;	/* if the disk was thin and empty; else NULL */
+	struct dstb_recent *recent;	/* NULL unless it owns a disk */
+	spinlock_t forget_lock;		/* serializes dstb_recent_forget() */
+	u64 recent_instance;		/* dstb_disk_instance() for the last writer, or 0 */
 	/* Runs the connections. Not shared, so stacked exports never wait for the same rescuer. */
 	struct workqueue_struct *wq;
 	/* Closes connections. Not shared, so a hung device blocks no other export. */
@@ -210,6 +214,13 @@ static inline u32 dstb_tsession_provisioning(const struct dstb_tsession *sess)
 static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 {
 	return max(atomic_read(&tc->bios) - 1, 0);
+}
+
+/* Drops the writes from before the previous call. Process context. */
+static inline void dstb_export_forget(struct dstb_export *exp)
+{
+	guard(spinlock)(&exp->forget_lock);
+	dstb_recent_forget(exp->recent);
 }
 
 /* connection.c */

@@ -62,6 +62,8 @@ enum dst_wire_op {
 	DST_WIRE_STARTTLS = 12,
 	DST_WIRE_AUTH = 13, /* payload: struct dst_wire_auth; right before HELLO */
 	DST_WIRE_CHALLENGE = 14, /* payload: struct dst_wire_challenge; or REJECT */
+	/* with DST_WIRE_FEAT_RECENT: drop the writes from before the previous FORGET */
+	DST_WIRE_FORGET = 15,
 };
 
 /* enum dst_wire_tls - the method of authentication */
@@ -72,6 +74,12 @@ enum dst_wire_tls {
 
 /* the payloads of WRITE, and of the replies to READ, have a payload_crc */
 #define DST_WIRE_FEAT_DATA_DIGEST (1U << 0)
+/* the export keeps a filter of its recent writes. Only for DST_WIRE_WRITER */
+#define DST_WIRE_FEAT_RECENT	(1U << 1)
+
+#define DST_WIRE_RECENT_BYTES	(1U << 17)	/* of that filter */
+#define DST_WIRE_RECENT_FACTOR_1 0x9e3779b97f4a7c15ULL	/* of its two hashes */
+#define DST_WIRE_RECENT_FACTOR_2 0xc2b2ae3d27d4eb4fULL
 
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
@@ -83,6 +91,7 @@ enum dst_wire_tls {
 #define DST_WIRE_F_ORDERED	(1U << 6)
 #define DST_WIRE_F_BARRIER	(1U << 7)	/* with ORDERED: no other one runs beside it */
 #define DST_WIRE_F_COMPARE	(1U << 8)	/* WRITE: the device may have much of this data */
+#define DST_WIRE_F_RECENT	(1U << 9)	/* READ: from the filter of recent writes */
 
 /* The machines of a volume tell each other these things through its targets. */
 #define DST_WIRE_NOTES		16

@@ -80,6 +80,14 @@ static void check_command(const struct dstb_wire_msg *msg, const struct dstb_wir
 	MUST(!(msg->flags & DST_WIRE_F_BARRIER) || msg->flags & DST_WIRE_F_ORDERED);
 	MUST(!(msg->flags & DST_WIRE_F_ORDERED) ||
 	     (msg->op >= DST_WIRE_WRITE && msg->op <= DST_WIRE_WRITE_ZEROES));
+	if (msg->op == DST_WIRE_FORGET || msg->flags & DST_WIRE_F_RECENT) {
+		MUST(lim->features & DST_WIRE_FEAT_RECENT && msg->tag < lim->depth);
+		MUST(msg->op == (msg->length ? DST_WIRE_READ : DST_WIRE_FORGET));
+		MUST(msg->length <= lim->max_request && !(msg->length & 511));
+		MUST(msg->sector < DST_WIRE_RECENT_BYTES / 512 &&
+		     msg->sector * 512 + msg->length <= DST_WIRE_RECENT_BYTES);
+		return;
+	}
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_WRITE:

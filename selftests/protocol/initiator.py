@@ -80,7 +80,7 @@ class Connection:
         """Checks a header against the table of fields."""
         if self.welcome:
             used = {READ: "tag status length", PING: "sector tag", BYE: "status", SUSPENDING: "",
-                    **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES), "tag status")}
+                    **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES, FORGET), "tag status")}
         else:
             used = {CHALLENGE: "length", WELCOME: "length", REJECT: "status length", STARTTLS: ""}
         expect(msg.op in used, f"opcode out of turn: {msg}")

@@ -735,9 +735,9 @@ def violations(t):
     read = {"op": READ, "length": BLOCK}
     cases = [{**read, **wrong} for wrong in (
         {"magic": 0}, {"version": 2}, {"reserved": 1}, {"epoch": 0}, {"status": 1}, {"payload_crc": 1}, {"tag": w.depth},
-        {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": COMPARE}, {"flags": 512}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
+        {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": COMPARE}, {"flags": 1024}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
         {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS})]
-    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, SUSPENDING, STARTTLS, AUTH, CHALLENGE, 15, DISCARD, WRITE_ZEROES)]
+    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, SUSPENDING, STARTTLS, AUTH, CHALLENGE, 16, DISCARD, WRITE_ZEROES)]
     cases += [{"op": FLUSH, "sector": SECTORS}, {"op": FLUSH, "flags": BARRIER}, {"op": PING, "flags": ORDERED},
               {"op": PING, "tag": 1}, {"op": PING, "flags": RELEASE},
               {"op": DISCARD, "length": w.max_discard + SECTORS}, {"op": WRITE_ZEROES, "length": w.max_write_zeroes + SECTORS}]

@@ -36,6 +36,12 @@ static u32 reply_bytes(const struct dstb_wire_msg *msg)
 	return msg->op == DST_WIRE_READ ? msg->length : 0;
 }
 
+/* Returns true for a FORGET, or a READ of the recent writes. The store does not get these. */
+static bool is_for_recent(const struct dstb_wire_msg *msg)
+{
+	return msg->op == DST_WIRE_FORGET || msg->flags & DST_WIRE_F_RECENT;
+}
+
 /* ---- in a thread. The connection, its session and its export last until done() ---- */
 
 static void run(struct job *job, u32 thread)
@@ -52,7 +58,8 @@ static void run(struct job *job, u32 thread)
 	    dstb_wire_crc(0, cmd->data, msg->length) != msg->payload_crc)
 		cmd->status = DST_WIRE_EBADCRC;
 	/* A reader has nothing to flush. */
-	else if (msg->op != DST_WIRE_FLUSH || !sess->grant.limits.read_only)
+	else if (!is_for_recent(msg) &&
+		 (msg->op != DST_WIRE_FLUSH || !sess->grant.limits.read_only))
 		cmd->status = store_execute(&sess->export->store, msg, cmd->data, thread);
 	if (cmd->status)
 		return;
@@ -125,6 +132,8 @@ static void report_error(const struct command *cmd)
 		why = cmd->status == DST_WIRE_ENOSPC ? "no space is left" : "I/O error";
 		exp->last_error = why;
 		exp->errors++;
+		if (cmd->msg.op != DST_WIRE_READ)
+			dstb_recent_note_all(&exp->recent);
 	}
 	if (session_may_log(sess))
 		say("export %s: a command of %s for sector %ju has failed: %s",
@@ -163,13 +172,28 @@ static bool is_cached_write(const struct dstb_wire_msg *msg)
 	       !((msg->sector << 9 | msg->length) % DST_WIRE_UNIT);
 }
 
+/* Only the main thread uses the recent writes. */
+static void handle_recent(struct command *cmd)
+{
+	struct dstb_recent *recent = &cmd->conn->session->export->recent;
+	const struct dstb_wire_msg *msg = &cmd->msg;
+
+	if (msg->op == DST_WIRE_FORGET)
+		dstb_recent_forget(recent);
+	else if (msg->flags & DST_WIRE_F_RECENT)
+		dstb_recent_read(recent, (u32)msg->sector << 9, cmd->data, msg->length);
+	else if (msg->op != DST_WIRE_READ && msg->op != DST_WIRE_FLUSH)
+		dstb_recent_note(recent, msg->sector, (u32)(command_bytes(msg) >> 9));
+}
+
 static void give_to_threads(struct command *cmd)
 {
 	const struct session *sess = cmd->conn->session;
 	enum group group = sess->grant.right == DST_RIGHT_READ ? GROUP_READERS : GROUP_OTHER;
-	bool quick = !sess->export->store.is_block &&
+	bool quick = !sess->export->store.is_block && !is_for_recent(&cmd->msg) &&
 		     !dstb_wire_has_data_digest(&sess->grant.limits);
 
+	handle_recent(cmd);
 	if (quick && cmd->msg.op == DST_WIRE_READ)
 		cmd->job.quick = read_quickly;
 	if (quick && is_cached_write(&cmd->msg)) {

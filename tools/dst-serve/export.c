@@ -106,6 +106,9 @@ static void enter(struct export *exp, enum step step)
 	exp->since = jiffies;
 	exp->busy_at = exp->since;
 	exp->arb.suspended = step != STEP_SERVING;
+	/* The store may have changed anywhere since the export has last served. */
+	if (step == STEP_SERVING)
+		dstb_recent_note_all(&exp->recent);
 	dstb_session_request_kick_all(&exp->arb);
 	loop_changed();
 	if (step != STEP_OPENING && step != STEP_FLUSHING && step != STEP_CLOSING)

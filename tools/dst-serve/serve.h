@@ -14,6 +14,7 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/order.h"
+#include "arbiter/recent.h"
 #include "store.h"
 #include "tls.h"
 
@@ -81,6 +82,7 @@ struct export {
 	u64 rejected;			/* connections closed for a protocol violation */
 	struct rate logs[2];		/* the second one is for peers that may only read */
 	struct head head;
+	struct dstb_recent recent;
 };
 
 struct listener {
