@@ -6,7 +6,7 @@
 #include "arbiter/recent.h"
 
 #define BLOCK_SHIFT	3
-#define MOST_SECTORS	(1U << 21)	/* a longer range would fill half of the filter */
+#define MOST_SECTORS	0x200000U	/* 1 GiB, which fills about half of the filter */
 
 /* Returns the index of a word of the group of @block. Sets @rotation for the bits of that word. */
 static u32 word_of(u64 block, u64 factor, u32 *rotation)

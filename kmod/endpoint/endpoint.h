@@ -523,7 +523,6 @@ void dstb_distance_flushed(struct dstb_endpoint *ep);
 bool dstb_distance_writes_through(struct dstb_endpoint *ep, const struct dstb_leg *leg);
 
 /* export.c */
-blk_status_t dstb_endpoint_handle_recent(const struct dstb_leg *leg);
 int dstb_endpoint_enter_export(struct dstb_endpoint *ep, struct dstb_export *exp,
 			       struct dstb_errmsg *errmsg);
 

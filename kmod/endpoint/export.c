@@ -83,34 +83,6 @@ static int attach(struct dstb_endpoint *ep, struct dstb_export *exp, struct dstb
 	return 0;
 }
 
-/* Executes DSTB_OP_RECENT or DSTB_OP_FORGET for an open local disk or export. Process context. */
-blk_status_t dstb_endpoint_handle_recent(const struct dstb_leg *leg)
-{
-	const struct dstb_endpoint *ep = leg->ep;
-	/* pairs with attach() */
-	const struct dstb_local_session *attached = smp_load_acquire(&ep->local.attached);
-	struct bvec_iter iter;
-	struct bio_vec vec;
-	u32 done = 0;
-	void *to;
-
-	if (!attached || !ep->local.recent || attached->sess.grant.held.role != DST_WIRE_WRITER)
-		return BLK_STS_NOTSUPP;
-	if (READ_ONCE(ep->local.ended))
-		return BLK_STS_TRANSPORT;
-	if (leg->req->op == DSTB_OP_FORGET) {
-		dstb_export_forget(attached->sess.export);
-		return BLK_STS_OK;
-	}
-	bio_for_each_segment(vec, leg->req->data, iter) {
-		to = bvec_kmap_local(&vec);
-		dstb_recent_read(ep->local.recent, done, to, vec.bv_len);
-		kunmap_local(to);
-		done += vec.bv_len;
-	}
-	return BLK_STS_OK;
-}
-
 /**
  * dstb_endpoint_enter_export() - make a local disk the writer of its new export, while legs go on
  * @ep:		the disk. Its owner keeps it from being opened or closed, and then relocates it

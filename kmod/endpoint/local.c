@@ -9,6 +9,7 @@
 #include "arbiter/recent.h"
 #include "endpoint/endpoint.h"
 #include "lib/compat.h"
+#include "target/export.h"
 
 #define DRAIN	(3 * HZ)
 
@@ -370,6 +371,19 @@ static __always_inline void direct_to(struct bio *bio, struct block_device *bdev
 	bio_associate_blkg_from_css(bio, NULL);
 }
 
+/* Executes DSTB_OP_RECENT or DSTB_OP_FORGET. A volume that was fenced must not forget. */
+static noinline blk_status_t handle_recent(const struct dstb_leg *leg)
+{
+	/* pairs with attach() in export.c */
+	struct dstb_local_session *attached = smp_load_acquire(&leg->ep->local.attached);
+
+	if (!attached)
+		return BLK_STS_NOTSUPP;
+	if (READ_ONCE(leg->ep->local.ended))
+		return BLK_STS_TRANSPORT;
+	return dstb_export_recent(attached, leg->req->data) ? BLK_STS_OK : BLK_STS_NOTSUPP;
+}
+
 /* With @failed, the disk has failed the leg as a WRITE_ZEROES. */
 static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 {
@@ -384,7 +398,7 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 		return;
 	}
 	if (unlikely(dstb_leg_is_for_export(leg))) {
-		dstb_leg_end(leg, dstb_endpoint_handle_recent(leg));
+		dstb_leg_end(leg, handle_recent(leg));
 		return;
 	}
 	if (recent && op_is_write(req->op))

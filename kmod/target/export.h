@@ -14,6 +14,7 @@
 #include "lib/arrivals.h"
 #include "net/location.h"
 
+struct bio;
 struct net;
 struct dstb_errmsg;
 struct dstb_export;
@@ -79,6 +80,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 					      struct dstb_export *exp, u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct dstb_errmsg *errmsg);
+bool dstb_export_recent(struct dstb_local_session *ls, struct bio *to);
 void dstb_export_leave(struct dstb_local_session *ls, u16 flags);
 void dstb_export_detach(struct dstb_local_session *ls);
 u64 dstb_export_instance_of(struct net *net, const char *name);

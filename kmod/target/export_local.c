@@ -139,6 +139,37 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 	return no_free_ptr(ls);
 }
 
+/**
+ * dstb_export_recent() - read the recent writes of an export, or do what a FORGET does
+ * @ls:		the session
+ * @to:		gets the whole filter; NULL to forget
+ *
+ * Context: process; does not sleep.
+ * Return: false if a remote session would not get DST_WIRE_FEAT_RECENT.
+ */
+bool dstb_export_recent(struct dstb_local_session *ls, struct bio *to)
+{
+	struct dstb_export *exp = ls->sess.export;
+	struct bvec_iter iter;
+	struct bio_vec vec;
+	u32 done = 0;
+	void *part;
+
+	if (!exp->recent || ls->sess.grant.held.role != DST_WIRE_WRITER)
+		return false;
+	if (!to) {
+		dstb_export_forget(exp);
+		return true;
+	}
+	bio_for_each_segment(vec, to, iter) {
+		part = bvec_kmap_local(&vec);
+		dstb_recent_read(exp->recent, done, part, vec.bv_len);
+		kunmap_local(part);
+		done += vec.bv_len;
+	}
+	return true;
+}
+
 static void ignore_leave(void *arg, u32 status, const char *why)
 {
 }

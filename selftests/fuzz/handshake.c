@@ -234,7 +234,12 @@ static void send_command(struct link *link, const struct event *e)
 		.op = commands[e->a % 8][0], .flags = commands[e->a % 8][1], .tag = e->b % 8,
 	};
 
-	if (msg.op != DST_WIRE_FLUSH) {
+	/* The second READ is for recent writes, in a session that has them. */
+	if (e->a % 8 == 4 && le32_to_cpu(link->welcome.features) & DST_WIRE_FEAT_RECENT) {
+		msg.op = e->a & 8 ? DST_WIRE_FORGET : DST_WIRE_READ;
+		msg.flags = e->a & 8 ? 0 : DST_WIRE_F_RECENT;
+	}
+	if (msg.op != DST_WIRE_FLUSH && msg.op != DST_WIRE_FORGET) {
 		msg.sector = e->c * 8;
 		msg.length = 512 << e->d % 5;
 	}

@@ -307,6 +307,12 @@ int main(int argc, char **argv)
 		.op = DST_WIRE_FLUSH, .epoch = 5, .flags = DST_WIRE_F_ORDERED | DST_WIRE_F_BARRIER,
 	};
 	seed(argv[1], "barrier", 0, &msg, NULL, 0);
+	msg = (struct dstb_wire_msg) { .op = DST_WIRE_FORGET, .epoch = 5 };
+	seed(argv[1], "forget", 0, &msg, NULL, 0);
+	msg = (struct dstb_wire_msg) {
+		.op = DST_WIRE_READ, .epoch = 5, .flags = DST_WIRE_F_RECENT, .length = 4096,
+	};
+	seed(argv[1], "recent", 0, &msg, NULL, 0);
 	return 0;
 }
 #endif

@@ -2,7 +2,8 @@
 """Like rules.py, for recent writes."""
 from collections.abc import Iterable
 
-from codec import *
+from codec import (BYE, COMPARE, DISCARD, FLUSH, FORGET, FUA, HAS_DATA_DIGEST, HAS_RECENT, ORDERED, READ, READER, RECENT, SUSPENDING,
+                   TAKEOVER, WRITE, WRITE_ZEROES, WRITER, expect)
 from initiator import BLOCK, PATIENCE, Connection, Skip, Target
 from rules import SECTORS, each, rule
 
@@ -159,5 +160,6 @@ def violations(t):
     cases += [(HAS_RECENT, {**read, **wrong}) for wrong in (
         {"length": 0}, {"length": 8}, {"sector": FILTER_BYTES // 512 - 1}, {"sector": (1 << 64) - SECTORS}, {"flags": RECENT | FUA},
         {"op": WRITE_ZEROES, "length": SECTORS}, {"op": FLUSH, "length": 0})]
-    cases += [(HAS_RECENT, {"op": FORGET, **wrong}) for wrong in ({"sector": SECTORS}, {"length": BLOCK}, {"flags": ORDERED}, {"flags": RECENT})]
+    cases += [(HAS_RECENT, {"op": FORGET, **wrong}) for wrong in (
+        {"sector": SECTORS}, {"length": BLOCK}, {"flags": ORDERED}, {"flags": RECENT})]
     each({str(case): case for case in cases}, check)

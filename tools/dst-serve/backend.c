@@ -94,7 +94,7 @@ u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *da
 {
 	int err = store->lost;
 
-	if (!err)
+	if (!err && !command_is_for_recent(msg))
 		err = msg->op == DST_WIRE_WRITE_ZEROES ? write_zeroes(store, msg, thread) :
 							 execute(store, msg, data, thread);
 	/* After a failed sync, never reply ENOTSUPP: the initiator must see an I/O error. */

@@ -36,12 +36,6 @@ static u32 reply_bytes(const struct dstb_wire_msg *msg)
 	return msg->op == DST_WIRE_READ ? msg->length : 0;
 }
 
-/* Returns true for a FORGET, or a READ of the recent writes. The store does not get these. */
-static bool is_for_recent(const struct dstb_wire_msg *msg)
-{
-	return msg->op == DST_WIRE_FORGET || msg->flags & DST_WIRE_F_RECENT;
-}
-
 /* ---- in a thread. The connection, its session and its export last until done() ---- */
 
 static void run(struct job *job, u32 thread)
@@ -58,8 +52,7 @@ static void run(struct job *job, u32 thread)
 	    dstb_wire_crc(0, cmd->data, msg->length) != msg->payload_crc)
 		cmd->status = DST_WIRE_EBADCRC;
 	/* A reader has nothing to flush. */
-	else if (!is_for_recent(msg) &&
-		 (msg->op != DST_WIRE_FLUSH || !sess->grant.limits.read_only))
+	else if (msg->op != DST_WIRE_FLUSH || !sess->grant.limits.read_only)
 		cmd->status = store_execute(&sess->export->store, msg, cmd->data, thread);
 	if (cmd->status)
 		return;
@@ -190,7 +183,7 @@ static void give_to_threads(struct command *cmd)
 {
 	const struct session *sess = cmd->conn->session;
 	enum group group = sess->grant.right == DST_RIGHT_READ ? GROUP_READERS : GROUP_OTHER;
-	bool quick = !sess->export->store.is_block && !is_for_recent(&cmd->msg) &&
+	bool quick = !sess->export->store.is_block && !command_is_for_recent(&cmd->msg) &&
 		     !dstb_wire_has_data_digest(&sess->grant.limits);
 
 	handle_recent(cmd);

@@ -68,6 +68,12 @@ static inline bool command_syncs(const struct dstb_wire_msg *msg)
 	return msg->op == DST_WIRE_FLUSH || msg->flags & DST_WIRE_F_FUA;
 }
 
+/* Returns true for a FORGET, or a READ of the recent writes. They fail only with a lost store. */
+static inline bool command_is_for_recent(const struct dstb_wire_msg *msg)
+{
+	return msg->op == DST_WIRE_FORGET || msg->flags & DST_WIRE_F_RECENT;
+}
+
 static inline bool is_no_space(int err)
 {
 	return err == ENOSPC || err == EDQUOT;

@@ -50,6 +50,9 @@ def hello(link, **fields):
 
 
 def command(link, features):
+    if features & HAS_RECENT and pick(0, 0, 1):
+        fields = pick({"op": FORGET}, {"op": READ, "flags": RECENT, "sector": pick(0, 248), "length": pick(512, 4096, 1 << 17)})
+        return message(link, tag=rng.randrange(16), **fields)
     op = pick(READ, READ, WRITE, WRITE, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING)
     fields = {"tag": rng.randrange(16), "flags": pick(0, 0, ORDERED, ORDERED | BARRIER) if op not in (READ, PING) else 0}
     if op in (READ, WRITE):
