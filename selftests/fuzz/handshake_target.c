@@ -49,7 +49,7 @@ struct workers *workers_new(void)
 	return workers;
 }
 
-void workers_add(struct workers *workers, enum io_class io_class, struct job *job)
+void workers_add(struct workers *workers, enum group group, struct job *job)
 {
 	list_add_tail(&job->list, &workers->added);
 }

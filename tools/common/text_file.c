@@ -49,7 +49,7 @@ char *read_text(const char *path, struct file_error *error)
 	char *text = NULL;
 	ssize_t len;
 
-	*error = (struct file_error){ FILE_GOOD };
+	*error = (struct file_error){ .fault = FILE_GOOD };
 	if (!file)
 		return cannot_read(path, error);
 	len = getdelim(&text, &size, '\0', file);
