@@ -25,7 +25,7 @@ peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
-all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
+all: $(hostile) build/disktest build/sumtest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
      build/pools.md build/snapshots.md build/keys.md build/howto-machines.md build/howto-pool-disks.md build/howto-second-site.md \
      build/repair.md build/operation.md build/monitoring.md build/failover.md build/parity.md build/howto-tls.md build/plain-ssh
 build build/hostile:
@@ -33,7 +33,10 @@ build build/hostile:
 # Tests run the examples of these pages, and a test machine has only this folder.
 build/%.md: ../docs/user/%.md | build
 	$(Q)cp $< $@
-build/disktest: tools/disktest.c tools/damages.h $(disk) | build
+build/disktest: tools/disktest.c tools/check.h tools/damages.h $(disk) | build
+	$(say) CC $@
+	$(Q)$(CC) $(CFLAGS) -o $@ $(filter %.c,$^)
+build/sumtest: tools/sumtest.c tools/check.h ../kmod/format/sums.c ../kmod/format/sums.h $(disk) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -o $@ $(filter %.c,$^)
 build/superdump: tools/superdump.c $(disk) | build

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes kmod/format/superblock.c and kmod/map/, because the metadata may be damaged or come from
- * another machine.
+ * Fuzzes superblock.c and sums.c of kmod/format/, and kmod/map/, because the metadata may be
+ * damaged or come from another machine.
  *
  * After the flags, the input is a superblock. With FUZZ_OTHER it is both copies: two bytes with the
  * length of the first copy, then the copies. Bytes that are missing from a copy are zero. With
  * FUZZ_SHAPE it is a struct shape, and with FUZZ_MAP a struct map_head and the entries of a map.
+ * With FUZZ_SUMS it is a struct sums.
  */
-#include "format/superblock.h"
+#include "format/sums.h"
 #include "fuzz.h"
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
 #define FUZZ_SHAPE	4
 #define FUZZ_MAP	8
+#define FUZZ_SUMS	16
 #define MOST_ENTRIES	64
 
 struct shape {
@@ -32,6 +34,11 @@ struct map_head {
 	u8 copies;
 	u8 slots[8];
 	u32 parity;
+};
+
+struct sums {
+	struct dst_disk_sums sector;
+	__le64 salt, address, shard;
 };
 
 static struct dstb_super super, other;
@@ -83,12 +90,23 @@ static void check_address(const struct dstb_geometry *geo, u64 sector)
 	MUST(!((sector + run) % (geo->block_size >> 9)));
 }
 
+/* The page with the sum of an @offset in a data area of @size lies in no other data. */
+static void check_sums_page(const struct dstb_geometry *geo, u64 size, u64 offset, u32 bitmap_end)
+{
+	u64 at = dstb_geometry_sums_sector(geo, size, offset), end = at + DST_DISK_SUMS_PAGE;
+
+	MUST((at >= bitmap_end && end <= DST_DISK_MAP_SECTOR) ||
+	     (at >= geo->data_offset + size &&
+	      end + DST_DISK_TAIL_SECTORS <= dstb_geometry_disk_sectors(geo, size)));
+}
+
 /* The module relies on these properties of a shape that was accepted. */
 static void check_shape(const struct dstb_geometry *geo, u64 sector)
 {
 	u32 regions = dstb_disk_regions(geo), shift = dstb_geometry_region_shift(geo);
 	u64 end = dstb_geometry_capacity(geo, geo->nr_extents);
 	struct dstb_geometry grown = *geo;
+	u64 size = dstb_extent_sectors(geo, dstb_geometry_slots(geo, sector));
 	u32 bitmap, bitmap_end, map_end;
 
 	MUST(geo->block_size >= 512 && geo->block_size <= 4096);
@@ -106,6 +124,10 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	map_end = dstb_geometry_map_sector(0, dstb_geometry_granules(&grown));
 	MUST(map_end <= geo->data_offset && bitmap_end <= geo->data_offset);
 	MUST(bitmap_end <= DST_DISK_MAP_SECTOR || bitmap >= map_end);
+	if (size) {
+		check_sums_page(geo, size, 0, bitmap_end);
+		check_sums_page(geo, size, size - 1, bitmap_end);
+	}
 	check_address(geo, 0);
 	check_address(geo, geo->capacity - 1);
 	check_address(geo, end - 1);
@@ -259,6 +281,43 @@ static void decode_map(const u8 *data, size_t len)
 	free(map.entries);
 }
 
+/* ---- the table of sums ---- */
+
+static __le32 crc_of_sums(const struct sums *in)
+{
+	u32 seed = crc32c(~0U, &in->salt, 3 * sizeof(in->salt));
+
+	return cpu_to_le32(~crc32c(seed, &in->sector, sizeof(in->sector) - sizeof(__le32)));
+}
+
+/* A sector with the right CRC encodes to the same bytes again. Any other one has no stamp. */
+static void decode_sums(const u8 *data, size_t len, u8 flags)
+{
+	struct dstb_sums_owner owner;
+	struct dstb_stamp stamp;
+	struct sums in = {};
+	u32 *sums, i;
+
+	memcpy(&in, data, len < sizeof(in) ? len : sizeof(in));
+	owner = (struct dstb_sums_owner) {
+		le64_to_cpu(in.salt), le64_to_cpu(in.address), le64_to_cpu(in.shard)
+	};
+	in.shard = cpu_to_le64(owner.shard);
+	if (flags & FUZZ_MEND)
+		in.sector.crc = crc_of_sums(&in);
+	sums = fuzz_copy(&in.sector, sizeof(in.sector));
+	stamp = dstb_sums_decode(sums, &owner);
+	if (in.sector.crc == crc_of_sums(&in)) {
+		for (i = 0; i < DST_DISK_SUMS; i++)
+			MUST(sums[i] <= DSTB_SUM_MASK);
+		dstb_sums_encode((void *)sums, &owner, stamp);
+		MUST(!memcmp(sums, &in.sector, sizeof(in.sector)));
+	} else {
+		MUST(!stamp.era && !stamp.count);
+	}
+	free(sums);
+}
+
 /* ---- superblocks ---- */
 
 static void fix_checksum(void *buf, size_t len)
@@ -276,6 +335,35 @@ static void fix_checksum(void *buf, size_t len)
 	disk->crc = cpu_to_le32(~crc32c(~0U, disk, bytes));
 }
 
+static bool is_about_sums(const struct dst_disk_extension *extension)
+{
+	return le16_to_cpu(extension->type) == DST_DISK_EXTENSION_NO_SUMS ||
+	       (le16_to_cpu(extension->type) == DST_DISK_EXTENSION_SUMS &&
+		le32_to_cpu(extension->bytes) >= sizeof(struct dst_disk_sums_state));
+}
+
+/* Writes what this release knows of the last extension about sums, and returns its length. */
+static u32 put_sums(u8 *to, const u8 *from)
+{
+	struct dst_disk_extension head = {};
+	struct dst_disk_sums_state state;
+
+	memcpy(&head.type, from, sizeof(head.type));
+	if (le16_to_cpu(head.type) == DST_DISK_EXTENSION_NO_SUMS) {
+		head.flags = cpu_to_le16(DST_DISK_EXTENSION_KEEP);
+	} else {
+		memcpy(&state, from + sizeof(head), sizeof(state));
+		if (!state.salt)
+			return 0;
+		state.flags &= cpu_to_le32(DST_DISK_SUMS_RESCUED);
+		state.reserved = 0;
+		head.bytes = cpu_to_le32(sizeof(state));
+		memcpy(to + sizeof(head), &state, sizeof(state));
+	}
+	memcpy(to, &head, sizeof(head));
+	return sizeof(head) + le32_to_cpu(head.bytes);
+}
+
 /* @super must encode to the bytes that it was decoded from, less what a writer must drop. */
 static void check_same(const u8 *from)
 {
@@ -284,13 +372,19 @@ static void check_same(const u8 *from)
 	struct dst_disk_super *wanted = fuzz_copy(from, end);
 	void *again = malloc(dstb_super_bytes(&super));
 	struct dst_disk_extension next;
+	const u8 *sums = NULL;
 
 	for (; at + sizeof(next) <= end; at += size) {
 		memcpy(&next, from + at, sizeof(next));
 		size = sizeof(next) + (le32_to_cpu(next.bytes) + 7) / 8 * 8;
 		memcpy((u8 *)wanted + bytes, from + at, size);
-		bytes += le16_to_cpu(next.flags) & DST_DISK_EXTENSION_KEEP ? size : 0;
+		if (is_about_sums(&next))
+			sums = from + at;
+		else if (le16_to_cpu(next.flags) & DST_DISK_EXTENSION_KEEP)
+			bytes += size;
 	}
+	if (sums)
+		bytes += put_sums((u8 *)wanted + bytes, sums);
 	wanted->bytes = cpu_to_le32(bytes);
 	wanted->writer = cpu_to_le64(dstb_release());
 	fix_checksum(wanted, bytes);
@@ -418,7 +512,9 @@ int fuzz_one(const uint8_t *data, size_t len)
 {
 	if (!len)
 		return 0;
-	if (data[0] & FUZZ_MAP)
+	if (data[0] & FUZZ_SUMS)
+		decode_sums(data + 1, len - 1, data[0]);
+	else if (data[0] & FUZZ_MAP)
 		decode_map(data + 1, len - 1);
 	else if (data[0] & FUZZ_SHAPE)
 		shape(data + 1, len - 1, data[0]);
@@ -439,7 +535,7 @@ static bool has_shards(u32 nr_nodes)
 static struct dstb_geometry make_shape(u32 nr_nodes)
 {
 	struct dstb_geometry geo = {
-		.capacity = 1ULL << (11 + 2 * nr_nodes), .block_size = 512 << nr_nodes % 8,
+		.capacity = 1ULL << (11 + 2 * nr_nodes), .block_size = 512 << nr_nodes % 4,
 		.chunk = nr_nodes > 1 ? 128 : 0, .columns = nr_nodes, .width = nr_nodes % 4 + 2,
 		.copies = 1, .min_copies = 1,
 	};
@@ -512,8 +608,10 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 	}
 	memcpy(super.node, super.nodes[0].uuid, sizeof(super.node));
 	/* One extension of 5 bytes that is to be kept. */
-	memcpy(super.extensions, "\1\0\1\0\5\0\0\0later", 13);
+	memcpy(super.extensions, "\145\0\1\0\5\0\0\0later", 13);
 	super.extension_bytes = nr_nodes % 2 * 16;
+	super.sums = (struct dstb_sums_state) { .salt = nr_nodes % 3, .era = 1 };
+	super.sums.off = nr_nodes == 3;
 	i = dstb_disk_encode(&super, buf);
 	MUST(!dstb_disk_decode(buf, i, &other));
 	return i;
@@ -528,6 +626,7 @@ int main(int argc, char **argv)
 	u32 i, first;
 
 	MUST(argc == 2);
+	fuzz_seed(argv[1], "sums", FUZZ_SUMS | FUZZ_MEND, buf, sizeof(struct sums));
 	for (i = 0; i < sizeof(counts); i++) {
 		snprintf(name, sizeof(name), "super%u", counts[i]);
 		fuzz_seed(argv[1], name, 0, buf, make(buf, counts[i], 1));

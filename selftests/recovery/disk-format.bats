@@ -26,6 +26,10 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc stat
 	"$programs/disktest"
 }
 
+@test "sumtest passes: sums, sectors of the table, and its place" {
+	"$programs/sumtest"
+}
+
 @test "superdump shows both superblocks, and which one is current" {
 	make_medium
 	dumped .super.data_offset 2048
@@ -35,6 +39,8 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc stat
 	dumped .super.node 01a0a0a0-a0a0-a0a0-a0a0-a0a0a0a0a0a0
 	dumped '[.super.gen.term, .super.gen.index]' '["0000000000000007",5]'
 	dumped '[.super.forks[].index]' '[4]'
+	dumped '.super.sums | [.off, .salt, .summed, .era, .floor.era, .floor.count, .rescued]' '[false,"0000000000abcdef",4096,4,2,3,true]'
+	dumped '.super.sums | [.off, .salt]' '[false,null]' --copy 0
 	dumped '[.super.sequence, .valid]' '[8,true]' --copy 0
 	dumped '[.super.sequence, .valid]' '[9,true]' --copy 1
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "format/superblock.h"
+#include "check.h"
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
@@ -23,16 +24,6 @@ static struct {
 	alignas(8) u8 bytes[AREA_BYTES];
 } area, image;
 static struct dstb_super good, seen;
-static int failed;
-
-#define CHECK(condition, ...) do {						\
-	if (!(condition)) {							\
-		printf("%s:%d: %s: ", __FILE__, __LINE__, #condition);		\
-		printf(__VA_ARGS__);						\
-		putchar('\n');							\
-		failed++;							\
-	}									\
-} while (0)
 
 static const char *or_none(const char *why)
 {
@@ -508,15 +499,15 @@ static void extensions(void)
 	const char *why;
 
 	two(6, 5);
-	extend(1, DST_DISK_EXTENSION_KEEP, 3);
-	extend(2, 0, 100);
-	extend(3, 0xfffe, 0);
-	extend(4, 0xffff, 1900);
+	extend(101, DST_DISK_EXTENSION_KEEP, 3);
+	extend(102, 0, 100);
+	extend(103, 0xfffe, 0);
+	extend(104, 0xffff, 1900);
 	picks(DSTB_DISK_VALID, NULL, 6, "extensions");
 	dstb_disk_encode(&seen, image.bytes);
 	two(6, 5);
-	extend(1, DST_DISK_EXTENSION_KEEP, 3);
-	last = extend(4, 0xffff, 1900);
+	extend(101, DST_DISK_EXTENSION_KEEP, 3);
+	last = extend(104, 0xffff, 1900);
 	CHECK(!memcmp(image.bytes, area.bytes, le32_to_cpu(copy(0)->bytes)), "kept and dropped");
 	for (u32 bytes = 1905; bytes; bytes = bytes == 1905 ? ~0U - 8 : bytes + 1) {
 		last->bytes = cpu_to_le32(bytes);
@@ -524,6 +515,59 @@ static void extensions(void)
 		why = dstb_disk_decode(area.bytes, COPY_BYTES, &seen);
 		CHECK(why && strstr(why, "extension"), "%u bytes: %s", bytes, or_none(why));
 	}
+}
+
+static bool has_sums(const struct dstb_sums_state *want)
+{
+	const struct dstb_sums_state *got = &seen.sums;
+
+	return !dstb_disk_decode(area.bytes, COPY_BYTES, &seen) && got->salt == want->salt &&
+	       got->summed == want->summed && got->floor.era == want->floor.era &&
+	       got->floor.count == want->floor.count && got->era == want->era &&
+	       got->rescued == want->rescued && got->off == want->off;
+}
+
+/* 1.0 must drop the state of the checksums, and keep that they are off. */
+static void extensions_of_sums(void)
+{
+	const struct dstb_sums_state on = { 0x0807060504030201, 9, { 10, 11 }, 12, true, false };
+	const struct dstb_sums_state off = { .off = true }, none = {};
+	const u8 *end;
+
+	two(6, 5);
+	end = area.bytes + dstb_super_bytes(&good);
+	CHECK(has_sums(&none), "a superblock of 1.0");
+	good.sums = on;
+	CHECK(area.bytes + dstb_disk_encode(&good, area.bytes) == end + 48 && has_sums(&on), "on");
+	CHECK(!memcmp(end, "\1\0\0\0\50\0\0\0" "\1\2\3\4\5\6\7\10" "\11\0\0\0\0\0\0\0"
+		      "\12\0\0\0\13\0\0\0\0\0\0\0" "\14\0\0\0" "\1\0\0\0" "\0\0\0\0", 48), "on");
+	extend(DST_DISK_EXTENSION_NO_SUMS, DST_DISK_EXTENSION_KEEP, 0);
+	CHECK(has_sums(&off) && !seen.extension_bytes, "the last one counts");
+	CHECK(area.bytes + dstb_disk_encode(&seen, area.bytes) == end + 8 && has_sums(&off), "off");
+	CHECK(!memcmp(end, "\2\0\1\0\0\0\0\0", 8), "off");
+
+	two(6, 5);
+	extend(DST_DISK_EXTENSION_SUMS, 0, sizeof(struct dst_disk_sums_state) - 1);
+	CHECK(has_sums(&none), "a state that is too short");
+	extend(DST_DISK_EXTENSION_SUMS, 0, sizeof(struct dst_disk_sums_state) + 8);
+	CHECK(!has_sums(&none) && seen.sums.era == 0x01010101, "a longer state of a later release");
+}
+
+static void room_for_sums(void)
+{
+	const struct dstb_sums_state on = { .salt = 1, .era = 1 };
+
+	two(6, 5);
+	extend(101, DST_DISK_EXTENSION_KEEP, DST_DISK_EXTENSION_BYTES - 48 - 8);
+	picks(DSTB_DISK_VALID, NULL, 6, "a long extension");
+	CHECK(dstb_super_has_room_for_sums(&seen), "just enough");
+	seen.sums = on;
+	dstb_disk_encode(&seen, area.bytes);
+	CHECK(has_sums(&on) && seen.extension_bytes == DST_DISK_EXTENSION_BYTES - 48, "with both");
+	two(6, 5);
+	extend(101, DST_DISK_EXTENSION_KEEP, DST_DISK_EXTENSION_BYTES - 48);
+	picks(DSTB_DISK_VALID, NULL, 6, "a longer extension");
+	CHECK(!dstb_super_has_room_for_sums(&seen), "too little");
 }
 
 /* Checks the extents and regions of a volume that has grown to its limit. */
@@ -745,6 +789,8 @@ static int write_medium(const char *path)
 	if (!file)
 		return 1;
 	two(8, 9);
+	good.sums = (struct dstb_sums_state) { 0xabcdef, 4096, { 2, 3 }, 4, true, false };
+	dstb_disk_encode(&good, copy(1));
 	put_map(meta.bytes);
 	memcpy(meta.bytes, area.bytes, sizeof(area.bytes));
 	bitmap = (void *)(meta.bytes + DST_DISK_BITMAP_SECTOR * 512);
@@ -772,6 +818,8 @@ int main(int argc, char **argv)
 	choices();
 	needs_newer();
 	extensions();
+	extensions_of_sums();
+	room_for_sums();
 	regions();
 	short_cuts();
 	spans(1, 11);

@@ -187,6 +187,18 @@ static void add_modes(json_t *json, const struct dstb_super *super)
 	json_object_set_new(json, "paused", json_boolean(super->settings.of[DST_SET_PAUSED]));
 }
 
+/* Without a salt, the volume has no checksums. */
+static json_t *sums_json(const struct dstb_sums_state *sums)
+{
+	return json_pack("{s:b, s:o, s:b, s:o, s:o, s:{s:o, s:o}, s:b}", "off", sums->off,
+			 "salt", sums->salt ? hex_number(sums->salt) : json_null(),
+			 "all_summed", sums->summed == DST_DISK_ALL_SUMMED,
+			 "summed", sums->summed == DST_DISK_ALL_SUMMED ? json_null() :
+									 number(sums->summed),
+			 "era", number(sums->era), "floor", "era", number(sums->floor.era),
+			 "count", number(sums->floor.count), "rescued", sums->rescued);
+}
+
 static json_t *super_json(const struct dstb_super *super)
 {
 	u32 flags = super->label.record.flags;
@@ -213,6 +225,7 @@ static json_t *super_json(const struct dstb_super *super)
 	json_object_set_new(json, "primary_host", json_string(super->primary_host));
 	json_object_set_new(json, "primary_node", hex_number(super->primary_node));
 	json_object_set_new(json, "failover_ms", number(super->failover_ms));
+	json_object_set_new(json, "sums", sums_json(&super->sums));
 	add_modes(json, super);
 	add_lists(json, super);
 	return json;
