@@ -14,6 +14,7 @@
 #include "net/cork.h"
 #include "net/keys.h"
 #include "policy/policy.h"
+#include "sums/sums.h"
 #include "target/target.h"
 #include "version.h"
 #include "volume/volume.h"
@@ -36,7 +37,8 @@ static int __init dstb_init(void)
 	int err;
 
 	dstb_zeroes_init();
-	err = dstb_workqueues_init() ?: dstb_io_cache_create() ?: dstb_corks_init();
+	err = dstb_workqueues_init() ?: dstb_io_cache_create() ?: dstb_cache_init() ?:
+	      dstb_corks_init();
 	if (err)
 		goto queues;
 	dstb_debugfs_init();
@@ -58,6 +60,7 @@ debugfs:
 	dstb_debugfs_exit();
 	dstb_corks_exit();
 queues:
+	dstb_cache_exit();
 	dstb_workqueues_exit();
 	kmem_cache_destroy(dstb_io_cache);
 	return err;
@@ -72,6 +75,7 @@ static void __exit dstb_exit(void)
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();
 	dstb_corks_exit();
+	dstb_cache_exit();
 	dstb_workqueues_exit();
 	kmem_cache_destroy(dstb_io_cache);
 	/* The task that dropped the last reference may still run code of the module. */

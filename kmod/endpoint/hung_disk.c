@@ -398,7 +398,7 @@ static bool needs_outdated(const struct tracked *io, const struct dstb_request *
 {
 	if (io->bounced || (req->internal && (req->order || req->unmapped)))
 		return false;
-	return req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio);
+	return req->op == REQ_OP_READ || (io->nr_vecs && (req->data == req->bio || req->copied));
 }
 
 /* Prepares the bio that repeats a timed-out write. It has no leg. Returns false without memory. */

@@ -1,13 +1,44 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The codec of the extensions of a superblock that this release knows. Only for superblock.c.
+ * The extensions of a superblock that this release knows, and their codec.
  */
 #ifndef _DSTB_EXTENSIONS_H
 #define _DSTB_EXTENSIONS_H
 
-#include "format/superblock.h"
+#include "recovery/record.h"
 
 #define DSTB_SUMS_BYTES	(sizeof(struct dst_disk_extension) + sizeof(struct dst_disk_sums_state))
+
+/* A struct dst_disk_stamp in the CPU's byte order. All zero: none. */
+struct dstb_stamp {
+	u64 era;
+	u64 count;
+};
+
+/* A struct dst_disk_sums_state in the CPU's byte order. Without a salt, there are no sums. */
+struct dstb_sums_state {
+	u64 salt;
+	u64 summed;
+	struct dstb_stamp floor;
+	u32 era;
+	bool rescued;
+	bool off;			/* DST_DISK_EXTENSION_NO_SUMS. Then there is no salt */
+};
+
+static inline struct dst_disk_stamp dstb_stamp_encode(struct dstb_stamp stamp)
+{
+	return (struct dst_disk_stamp) { cpu_to_le32((u32)stamp.era), cpu_to_le64(stamp.count) };
+}
+
+static inline struct dstb_stamp dstb_stamp_decode(struct dst_disk_stamp stamp)
+{
+	return (struct dstb_stamp) { le32_to_cpu(stamp.era), le64_to_cpu(stamp.count) };
+}
+
+static inline bool dstb_stamp_before(struct dstb_stamp a, struct dstb_stamp b)
+{
+	return a.era != b.era ? a.era < b.era : a.count < b.count;
+}
 
 /* Returns the length of the extension that says whether a volume has checksums. */
 static inline u32 dstb_sums_bytes(const struct dstb_sums_state *sums)
@@ -15,13 +46,10 @@ static inline u32 dstb_sums_bytes(const struct dstb_sums_state *sums)
 	return sums->salt ? DSTB_SUMS_BYTES : sums->off ? sizeof(struct dst_disk_extension) : 0;
 }
 
-static inline void dstb_put_extensions(u8 *to, const struct dstb_super *super)
+static inline void dstb_put_sums(struct dst_disk_extension *own, const struct dstb_sums_state *sums)
 {
-	struct dst_disk_extension *own = (void *)(to + super->extension_bytes);
 	struct dst_disk_sums_state *state = (void *)own->data;
-	const struct dstb_sums_state *sums = &super->sums;
 
-	memcpy(to, super->extensions, super->extension_bytes);
 	if (sums->salt) {
 		own->type = cpu_to_le16(DST_DISK_EXTENSION_SUMS);
 		own->bytes = cpu_to_le32(sizeof(*state));

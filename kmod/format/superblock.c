@@ -3,7 +3,6 @@
  * Encodes, decodes and validates superblocks and bitmap sectors. All functions are pure.
  */
 #include "format/superblock.h"
-#include "format/extensions.h"
 #include "lib/name.h"
 
 #ifdef __KERNEL__
@@ -207,6 +206,14 @@ static void put_lost(struct dst_disk_super *disk, const struct dstb_super *super
 	}
 }
 
+static void put_extensions(u8 *end, const struct dstb_super *super)
+{
+	u8 *own = end - dstb_sums_bytes(&super->sums);
+
+	memcpy(own - super->extension_bytes, super->extensions, super->extension_bytes);
+	dstb_put_sums((struct dst_disk_extension *)own, &super->sums);
+}
+
 /**
  * dstb_disk_encode() - encode a superblock
  * @super:	the contents; not checked here, but dstb_disk_decode() must accept them
@@ -251,8 +258,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	put_map(disk, super);
 	put_roles(disk, super);
 	put_lost(disk, super);
-	dstb_put_extensions((u8 *)buf + bytes - super->extension_bytes -
-			    dstb_sums_bytes(&super->sums), super);
+	put_extensions((u8 *)buf + bytes, super);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
 	return bytes;
 }

@@ -5,6 +5,7 @@
 #ifndef _DSTB_DISK_H
 #define _DSTB_DISK_H
 
+#include "format/extensions.h"
 #include "format/release.h"
 #include "format/settings.h"
 
@@ -52,22 +53,6 @@ struct dstb_tail {
 	u64 position;
 };
 
-/* A struct dst_disk_stamp in the CPU's byte order. All zero: none. */
-struct dstb_stamp {
-	u64 era;
-	u64 count;
-};
-
-/* A struct dst_disk_sums_state in the CPU's byte order. Without a salt, there are no sums. */
-struct dstb_sums_state {
-	u64 salt;
-	u64 summed;
-	struct dstb_stamp floor;
-	u32 era;
-	bool rescued;
-	bool off;			/* DST_DISK_EXTENSION_NO_SUMS. Then there is no salt */
-};
-
 /* A struct dst_disk_super in the CPU's byte order. With over 100 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
@@ -103,21 +88,6 @@ struct dstb_super {
 	u32 nr_lost;
 	struct dstb_super_lost lost[DST_DISK_MAX_LOST];
 };
-
-static inline struct dst_disk_stamp dstb_stamp_encode(struct dstb_stamp stamp)
-{
-	return (struct dst_disk_stamp) { cpu_to_le32((u32)stamp.era), cpu_to_le64(stamp.count) };
-}
-
-static inline struct dstb_stamp dstb_stamp_decode(struct dst_disk_stamp stamp)
-{
-	return (struct dstb_stamp) { le32_to_cpu(stamp.era), le64_to_cpu(stamp.count) };
-}
-
-static inline bool dstb_stamp_before(struct dstb_stamp a, struct dstb_stamp b)
-{
-	return a.era != b.era ? a.era < b.era : a.count < b.count;
-}
 
 /* Returns the number of the node whose disk has this superblock. */
 static inline u32 dstb_super_number(const struct dstb_super *super)

@@ -112,7 +112,7 @@ static struct dstb_io *attempt_alloc(const struct dstb_leg *leg, u32 nr_sectors)
 
 static void attempt_start(struct dstb_io *io)
 {
-	dstb_leg_start(&io->legs[0], false);
+	dstb_read_start(&io->legs[0], false);
 }
 
 static void attempt_free(struct dstb_io *io)
@@ -203,6 +203,9 @@ static bool race_enter(struct dstb_race *race, struct dstb_leg *leg, bool more)
 	if (!io)
 		return false;
 	io->race = race;
+	io->sums = race->read->sums;
+	if (io->sums)
+		atomic_inc(&io->sums->pins);
 	race->last = leg;
 	leg->state = LEG_STARTED;
 	leg->may_wait = false;
@@ -239,11 +242,16 @@ static enum hrtimer_restart race_timer_fn(struct hrtimer *timer)
 	return HRTIMER_NORESTART;
 }
 
-/* Returns false if memory is short, or the node has too many attempts. Nothing was sent then. */
+/*
+ * Returns false if memory is short, if the node has too many attempts, or if none could be
+ * verified. Nothing was sent then.
+ */
 static noinline bool race_start(struct dstb_io *read, struct dstb_leg *leg, u32 delay_us)
 {
 	struct dstb_race *race;
 
+	if (read->sums && dstb_splits_block(read->address, read->req.nr_sectors))
+		return false;
 	race = has_room(leg->node, MAX_FIRST) ? kzalloc(sizeof(*race), GFP_OPTIONAL) : NULL;
 	if (!race)
 		return false;
@@ -287,6 +295,22 @@ static void race_note_failure(struct dstb_io *read, const struct dstb_io *io)
 	}
 }
 
+static void sums_loaded(struct dstb_sums_waiter *waiter)
+{
+	dstb_attempt_done(container_of(waiter, struct dstb_io, sums_waiter));
+}
+
+/* Only the read itself can look closer at data that does not pass. Another copy may come first. */
+static bool passes(struct dstb_io *io)
+{
+	if (!io->sums || dstb_read_passes(io))
+		return true;
+	io->status = BLK_STS_TRANSPORT;
+	if (dstb_page_is_confirmed(io->sums) && !dstb_page_is_busy(io->sums, io->address))
+		dstb_suspect_report(io->path->wi, io->address >> io->path->set->map.geo.shift);
+	return false;
+}
+
 /* Handles an attempt whose leg has ended, and frees it. Any context. */
 void dstb_attempt_done(struct dstb_io *io)
 {
@@ -299,7 +323,9 @@ void dstb_attempt_done(struct dstb_io *io)
 		attempt_free(io);
 		return;
 	}
-	if (!good)
+	if (good && io->sums && dstb_read_awaits_sums(io, sums_loaded))
+		return;
+	if (!good || !passes(io))
 		race_note_failure(race->read, io);
 	else if (!atomic_xchg(&race->won, 1))
 		race_win(race->read, io->req.bio);
@@ -343,6 +369,5 @@ void dstb_hedge_read(struct dstb_io *io)
 		    race_start(io, leg, choice.hedge_us))
 			return;
 	}
-	atomic_set(&io->left, 1);
-	dstb_leg_start(leg, choice.may_wait);
+	dstb_read_start(leg, choice.may_wait);
 }

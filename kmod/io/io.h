@@ -26,6 +26,8 @@ struct dstb_io_pools {
 	mempool_t *flush;
 };
 
+#define DSTB_EXAMINE_BYTES	SZ_32K
+
 /* What happens to a new bio. The path's inflight is live only while this is open. */
 enum dstb_entry_state {
 	DSTB_ENTRY_OPEN,
@@ -61,6 +63,8 @@ struct dstb_io_coding {
  * @drained:	completes when @inflight reaches zero
  * @lease_end:	jiffies until which the volume may start reads
  * @pools:	the mempools of requests
+ * @write_copies: the reserve of write_copy.c
+ * @examine_bufs: DSTB_EXAMINE_BYTES each, for summed.c
  * @erasing:	limits the erases (discards and writes of zeroes) in flight
  * @erases:	erases that were held and may go on. Under @lock
  * @erase_work:	submits @erases
@@ -95,6 +99,8 @@ struct dstb_io_path {
 	struct completion drained;
 	unsigned long lease_end;
 	struct dstb_io_pools pools;
+	mempool_t write_copies;
+	mempool_t examine_bufs;
 	struct semaphore erasing;
 	struct bio_list erases;
 	struct work_struct erase_work;
@@ -133,7 +139,12 @@ struct dstb_io {
 	u32 suspect;			/* with parity: the holders that have failed this read */
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
 	u64 started_ns;			/* for the meter; 0 if that is off */
-	struct dstb_intent intent;	/* of a write with several legs */
+	struct dstb_intent intent;	/* of a write with several legs, or with checksums */
+	struct dstb_sums_page *sums;	/* pinned; NULL without checksums, and in a parity worker */
+	struct dstb_sums_waiter sums_waiter; /* of a read */
+	u32 edge_sums[2];		/* of the first and the last block of a write, */
+	bool has_edges;			/* if it has only a part of these, and they were read */
+	bool sums_busy;			/* the cache has the sums of the write */
 	struct bvec_iter whole;		/* of a bio that is read in parts; else bi_size is 0 */
 	struct dstb_range_lock_entry range_lock; /* its .wait links the request in any wait list */
 	bool range_locked;		/* the write holds @range_lock */
@@ -277,6 +288,7 @@ struct dstb_leg *dstb_read_choose(struct dstb_io *io, struct dstb_choice *choice
 struct dstb_leg *dstb_read_next(struct dstb_io *io, bool *more);
 void dstb_read_go(struct dstb_io *io);
 void dstb_read_done(struct dstb_io *io);
+void dstb_read_start(struct dstb_leg *leg, bool may_wait);
 void dstb_read_detach(struct dstb_leg *leg);
 
 /* request.c */
@@ -285,6 +297,8 @@ void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_again(struct dstb_io *io);
 void dstb_io_end_bio(struct dstb_io *io, blk_status_t status);
 void dstb_io_finish(struct dstb_io *io, blk_status_t status);
+bool dstb_io_lock_range(struct dstb_io *io);
+void dstb_io_unlock_range(struct dstb_io *io);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait);
 bool dstb_leg_readable(const struct dstb_leg *leg);
@@ -304,6 +318,14 @@ void dstb_io_pools_free(struct dstb_io_pools *pools);
 int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);
 
+/* summed.c */
+bool dstb_read_passes(const struct dstb_io *io);
+bool dstb_read_awaits_sums(struct dstb_io *io, void (*resume)(struct dstb_sums_waiter *waiter));
+void dstb_read_examine(struct dstb_io *io);
+void dstb_write_examine(struct dstb_io *io);
+void dstb_write_begin_sums(struct dstb_io *io);
+void dstb_write_end_sums(struct dstb_io *io, bool ok);
+
 /* trim.c */
 u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 subextents);
 int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent);
@@ -312,5 +334,11 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent);
 void dstb_write_done(struct dstb_io *io);
 void dstb_write_go(struct dstb_io *io);
 void dstb_write_resume(struct dstb_intent *intent);
+
+/* write_copy.c */
+struct bio *dstb_write_copy_new(struct dstb_io_path *path, u64 address, u32 *nr_sectors,
+				bool nowait);
+void dstb_write_copy_free(struct dstb_io_path *path, struct bio *bio);
+int dstb_write_copies_init(struct dstb_io_path *path);
 
 #endif /* _DSTB_IO_H */

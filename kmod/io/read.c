@@ -91,6 +91,7 @@ static void end_parts(struct dstb_io *io)
 {
 	if (likely(!io->whole.bi_size))
 		return;
+	io->address -= io->req.bio->bi_iter.bi_sector - io->whole.bi_sector;
 	io->req.bio->bi_iter = io->whole;
 	io->req.nr_sectors = bvec_iter_sectors(io->whole);
 }
@@ -99,6 +100,45 @@ static void read_end(struct dstb_io *io, blk_status_t status)
 {
 	end_parts(io);
 	dstb_io_finish(io, status);
+}
+
+static void verify(struct dstb_io *io);
+
+static void sums_loaded(struct dstb_sums_waiter *waiter)
+{
+	verify(container_of(waiter, struct dstb_io, sums_waiter));
+}
+
+/* Ends a read that has all its data, if that matches the sums. */
+static void verify(struct dstb_io *io)
+{
+	if (unlikely(dstb_read_awaits_sums(io, sums_loaded)))
+		return;
+	if (likely(dstb_read_passes(io)))
+		dstb_io_finish(io, BLK_STS_OK);
+	else
+		dstb_read_examine(io);
+}
+
+static void read_succeeded(struct dstb_io *io)
+{
+	end_parts(io);
+	if (io->sums)
+		verify(io);
+	else
+		dstb_io_finish(io, BLK_STS_OK);
+}
+
+/* Sends the only leg that a read has under way. Process context. */
+void dstb_read_start(struct dstb_leg *leg, bool may_wait)
+{
+	struct dstb_io *io = dstb_leg_io(leg);
+
+	if (io->sums)
+		dstb_page_prefetch(io->sums, io->address, io->req.nr_sectors, leg->node,
+				   leg->sector);
+	atomic_set(&io->left, 1);
+	dstb_leg_start(leg, may_wait);
 }
 
 /* Returns true if the holders have changed since the read was admitted, so it must ask again. */
@@ -206,8 +246,7 @@ static noinline void choose_and_start(struct dstb_io *io)
 
 	if (unlikely(!leg))
 		return;
-	atomic_set(&io->left, 1);
-	dstb_leg_start(leg, choice.may_wait);
+	dstb_read_start(leg, choice.may_wait);
 }
 
 /* Starts a read that has one leg, or repeats a read. Process context. */
@@ -221,8 +260,7 @@ void dstb_read_go(struct dstb_io *io)
 		choose_and_start(io);
 		return;
 	}
-	atomic_set(&io->left, 1);
-	dstb_leg_start(leg, false);
+	dstb_read_start(leg, false);
 }
 
 /* Returns true if a leg is left to try. A node that was only unreachable may be tried again. */
@@ -250,7 +288,7 @@ void dstb_read_done(struct dstb_io *io)
 		read_end(io, BLK_STS_MEDIUM);
 	} else if (likely(atomic_read(&io->good))) {
 		if (likely(!io->whole.bi_size) || !next_part(io))
-			read_end(io, BLK_STS_OK);
+			read_succeeded(io);
 	} else if (atomic_read(&io->refused)) {
 		read_end(io, io->status);
 	} else if (read_again(io)) {

@@ -24,6 +24,10 @@ void dstb_io_free(struct dstb_io *io)
 
 	if (io->extent != DSTB_NO_EXTENT)
 		unlock_extent(io);
+	if (io->sums)
+		dstb_page_put(io->sums);
+	if (io->req.copied)
+		dstb_write_copy_free(path, io->req.data);
 	if (io->erases)
 		up(&path->erasing);
 	mempool_free(io, io->flush ? path->pools.flush : path->pools.io);
@@ -96,6 +100,40 @@ void dstb_io_again(struct dstb_io *io)
 		bio_end_io_acct(io->req.bio, io->start_time);
 	dstb_io_resubmit(io->path, io->req.bio);
 	dstb_io_free(io);
+}
+
+static void resume_waiter(struct dstb_range_lock_entry *waiter)
+{
+	struct dstb_io *io = container_of(waiter, struct dstb_io, range_lock);
+
+	if (io->req.op == REQ_OP_READ)
+		dstb_read_examine(io);
+	else
+		dstb_io_later(io, dstb_write_go);
+}
+
+/*
+ * Locks the sectors of a request to copies; with checksums, their blocks. Returns false if it must
+ * wait: dstb_write_go() or dstb_read_examine() is then called again. Any context.
+ */
+bool dstb_io_lock_range(struct dstb_io *io)
+{
+	u32 unit = io->sums ? DST_DISK_SUM_BLOCK : 1;
+	u64 first = round_down(io->address, unit);
+
+	if (!io->range_locked &&
+	    !dstb_range_lock_begin(&io->path->range_lock, &io->range_lock, first,
+				   round_up(io->address + io->req.nr_sectors, unit) - first))
+		return false;
+	io->range_locked = true;
+	return true;
+}
+
+/* Lets overlapping requests go on, if the request has locked its range. Any context. */
+void dstb_io_unlock_range(struct dstb_io *io)
+{
+	if (io->range_locked)
+		dstb_range_lock_end(&io->path->range_lock, &io->range_lock, resume_waiter);
 }
 
 static void later_work_fn(struct work_struct *work)

@@ -46,11 +46,15 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->started_ns = dstb_meter_start();
 	io->req.end = dstb_io_leg_end;
 	io->req.internal = false;
+	io->req.copied = false;
 	io->req.scratch = false;
 	io->req.reach = DSTB_REACH_READY;
 	io->req.unmapped = false;
 	io->req.order = DSTB_TURN_ANY;
 	io->intent.region = NULL;
+	io->sums = NULL;
+	io->has_edges = false;
+	io->sums_busy = false;
 	io->whole.bi_size = 0;
 	io->extent = DSTB_NO_EXTENT;
 	io->range_locked = false;
@@ -132,6 +136,8 @@ static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
  * @extent:	whose extent lock it holds shared, or DSTB_NO_EXTENT
  * @entry:	of that extent; NULL if no disk gets the request
  * @nr_legs:	the holders in @entry
+ * @sums:	the pinned page with its sums, or NULL
+ * @copy:	the private pages of a write, or NULL
  */
 struct fragment {
 	u64 address;
@@ -139,6 +145,8 @@ struct fragment {
 	u32 extent;
 	const struct dst_disk_extent *entry;
 	u32 nr_legs;
+	struct dstb_sums_page *sums;
+	struct bio *copy;
 };
 
 static struct dstb_node *holder(const struct dstb_io_path *path, const struct fragment *fragment,
@@ -193,7 +201,7 @@ static void limit(const struct dstb_io_path *path, enum req_op op, struct fragme
 {
 	u32 max = READ_ONCE(path->set->max_sectors);
 
-	if (fragment->nr_legs > 1)
+	if (fragment->nr_legs > 1 || path->wi->sums->on)
 		max = min_t(u32, max, DSTB_GRANULE - (fragment->address & (DSTB_GRANULE - 1)));
 	fragment->nr_sectors = min(fragment->nr_sectors, max);
 	if (unlikely(op == REQ_OP_DISCARD))
@@ -351,6 +359,12 @@ static __always_inline void io_go(struct dstb_io *io, const struct fragment *fra
 		io->path->coding->start(io);
 		return;
 	}
+	io->sums = fragment->sums;
+	if (fragment->copy) {
+		bio_copy_data(fragment->copy, io->req.bio);
+		io->req.data = fragment->copy;
+		io->req.copied = true;
+	}
 	io->req.nr_legs = fragment->nr_legs;
 	for (i = 0; i < fragment->nr_legs; i++) {
 		struct dstb_leg *leg = &io->legs[i];
@@ -378,9 +392,31 @@ static __always_inline void io_go(struct dstb_io *io, const struct fragment *fra
 static void fragment_fail(struct dstb_io_path *path, struct bio *bio,
 			  const struct fragment *fragment)
 {
+	if (fragment->sums)
+		dstb_page_put(fragment->sums);
+	if (fragment->copy)
+		dstb_write_copy_free(path, fragment->copy);
 	if (fragment->extent != DSTB_NO_EXTENT)
 		dstb_extent_unlock_shared(&path->wi->locks, fragment->extent);
 	dstb_bio_fail(path, bio, bio->bi_opf & REQ_NOWAIT ? BLK_STS_AGAIN : BLK_STS_IOERR);
+}
+
+/*
+ * Gets what a fragment for copies needs for its checksums. That may shorten it. It waits as for the
+ * mempool. Returns false if it must not.
+ */
+static __always_inline bool prepare_sums(struct dstb_io_path *path, const struct bio *bio,
+					 struct fragment *fragment)
+{
+	bool nowait = bio->bi_opf & REQ_NOWAIT;
+
+	fragment->sums = dstb_page_try_get(path->wi->sums, fragment->address, 0);
+	if (unlikely(!fragment->sums) && !nowait)
+		fragment->sums = dstb_page_get(path->wi->sums, fragment->address, 0);
+	if (!fragment->sums || bio_op(bio) != REQ_OP_WRITE)
+		return fragment->sums;
+	fragment->copy = dstb_write_copy_new(path, fragment->address, &fragment->nr_sectors, nowait);
+	return fragment->copy;
 }
 
 /* Starts the first fragment of a bio, and resubmits the rest. Consumes an inflight reference. */
@@ -399,6 +435,13 @@ static __always_inline void start_fragment(struct dstb_io_path *path, struct bio
 			dstb_bio_fail(path, bio, BLK_STS_IOERR);
 		else
 			dstb_bio_fail(path, bio, dstb_nodes_write_error(path->set));
+		return;
+	}
+	fragment.sums = NULL;
+	fragment.copy = NULL;
+	if (!coded && fragment.entry && path->wi->sums->on &&
+	    unlikely(!prepare_sums(path, bio, &fragment))) {
+		fragment_fail(path, bio, &fragment);
 		return;
 	}
 	if (fragment.nr_sectors < bio_sectors(bio)) {
@@ -660,7 +703,9 @@ int dstb_io_init(struct dstb_io_path *path)
 	path->wq = alloc_workqueue("dstb-request", WQ_MEM_RECLAIM | WQ_UNBOUND, MAX_WORKERS);
 	if (!path->wq)
 		return -ENOMEM;
-	return dstb_io_pools_create(&path->pools, path->set->map.geo.width, path->set->nr_data);
+	return dstb_write_copies_init(path) ?:
+	       mempool_init_kmalloc_pool(&path->examine_bufs, 1, DSTB_EXAMINE_BYTES) ?:
+	       dstb_io_pools_create(&path->pools, path->set->map.geo.width, path->set->nr_data);
 }
 
 /**
@@ -674,5 +719,7 @@ void dstb_io_exit(struct dstb_io_path *path)
 	if (path->wq)
 		destroy_workqueue(path->wq);
 	dstb_io_pools_free(&path->pools);
+	mempool_exit(&path->examine_bufs);
+	mempool_exit(&path->write_copies);
 	dstb_meter_free(&path->meter);
 }

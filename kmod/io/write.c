@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Writes and writes of zeroes start all their legs at once. With several copies, they first
- * wait for overlapping writes, and for the bit of their region.
+ * Writes and writes of zeroes start all their legs at once. With several copies or checksums,
+ * they first wait for overlapping writes, and for the bit of their region.
  *
  * A write ends when all copies in service have answered.
  */
@@ -111,18 +111,14 @@ static blk_status_t bitmap_write_error(struct dstb_io *io)
 				    dstb_nodes_write_error(io->path->set));
 }
 
-static void resume_waiter(struct dstb_range_lock_entry *waiter)
+/* Lets the resync and overlapping writes go on. @ok: all copies in service have the write. */
+static void write_release(struct dstb_io *io, bool ok)
 {
-	dstb_io_later(container_of(waiter, struct dstb_io, range_lock), dstb_write_go);
-}
-
-/* Lets the resync and overlapping writes go on. */
-static void write_release(struct dstb_io *io)
-{
+	if (io->sums_busy)
+		dstb_write_end_sums(io, ok);
 	if (io->intent.region)
 		dstb_write_intent_end(io->path->wi, &io->intent);
-	if (io->range_locked)
-		dstb_range_lock_end(&io->path->range_lock, &io->range_lock, resume_waiter);
+	dstb_io_unlock_range(io);
 }
 
 static void write_end(struct dstb_io *io, blk_status_t status)
@@ -130,7 +126,7 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 	if (!status && !(io->req.opf & REQ_FUA))
 		dstb_extent_note_cached(&io->path->wi->locks, io->extent,
 					atomic_read(&io->path->set->epoch));
-	write_release(io);
+	write_release(io, !status);
 	dstb_io_finish(io, status);
 }
 
@@ -193,7 +189,7 @@ static noinline void end_slow_path(struct dstb_io *io)
 	if ((status || restart) && io->intent.region)
 		dstb_write_intent_unclean(io->path->wi, &io->intent);
 	if (restart) {
-		write_release(io);
+		write_release(io, false);
 		dstb_io_again(io);
 	} else {
 		write_end(io, status == BLK_STS_IOERR ? disk_write_error(io) : status);
@@ -284,7 +280,7 @@ static void write_start(struct dstb_io *io)
 
 	/* The last holders have left since the write was admitted, or the volume is dead. */
 	if (unlikely(!write_legs(io))) {
-		write_release(io);
+		write_release(io, false);
 		dstb_io_again(io);
 		return;
 	}
@@ -293,8 +289,10 @@ static void write_start(struct dstb_io *io)
 		return;
 	}
 	/* The copies would differ if only some legs failed with BLK_STS_AGAIN. */
-	if (io->req.nr_legs > 1)
+	if (io->req.nr_legs > 1 || io->sums)
 		io->req.opf &= ~REQ_NOWAIT;
+	if (io->sums)
+		dstb_write_begin_sums(io);
 	atomic_set(&io->left, 1);
 	for (i = 0; i < io->req.nr_legs; i++) {
 		if (io->legs[i].state == LEG_UNUSED)
@@ -324,14 +322,17 @@ void dstb_write_go(struct dstb_io *io)
 	struct dstb_io_path *path = io->path;
 
 	/* A single copy can't differ from another one. */
-	if (io->req.nr_legs == 1) {
+	if (io->req.nr_legs == 1 && !io->sums) {
 		write_single(io);
 		return;
 	}
-	if (!io->range_locked && !dstb_range_lock_begin(&path->range_lock, &io->range_lock,
-							io->address, io->req.nr_sectors))
-		return; /* resume_waiter() goes on */
-	io->range_locked = true;
+	if (!dstb_io_lock_range(io))
+		return;
+	if (io->sums && unlikely(dstb_splits_block(io->address, io->req.nr_sectors)) &&
+	    !io->has_edges) {
+		dstb_write_examine(io);
+		return;
+	}
 	/* Zeroes may be slow, and would hold up the ordered commands behind them. */
 	io->intent.may_follow = io->req.op == REQ_OP_WRITE;
 	io->req.joins = atomic_read(&path->set->joins);

@@ -44,6 +44,7 @@ enum dstb_turn {
  * @joins:	the node set's count of nodes that became readable, before a read chose its node,
  *		or a write asked for its bit
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
+ * @copied:	@data is the private copy of a write with checksums: io/write_copy.c
  * @scratch:	a read into pages that no reader has. It must not wait for a disk that hangs
  * @internal:	it is the module's own I/O. Only then can the following members be set
  * @bulk:	data of a resync, a move or a scrub. No commit waits for it
@@ -62,6 +63,7 @@ struct dstb_request {
 	u32 region;
 	u32 joins;
 	u16 nr_legs;
+	bool copied;
 	bool scratch;
 	bool internal;
 	bool bulk;

@@ -174,6 +174,12 @@ static inline u32 dstb_holders_needed(const struct dstb_geometry *geo)
 	return geo->data ?: 1;
 }
 
+/* Returns how many different shards an extent has; 1 without parity. */
+static inline u32 dstb_nr_shards(const struct dstb_geometry *geo)
+{
+	return dstb_has_parity(geo) ? geo->copies : 1;
+}
+
 /* Returns for how many copies so many holders with different shards count. */
 static inline u32 dstb_copies_of(const struct dstb_geometry *geo, u32 holders)
 {

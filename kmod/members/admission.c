@@ -47,6 +47,9 @@ enum dstb_data_risk dstb_admit_instance(struct dstb_node *node)
 {
 	if (!dstb_endpoint_note_instance(node->ep))
 		return DSTB_DATA_RISK_NONE;
+	/* Pages of its table do not count as unflushed data. */
+	if (node->set->started && node->ep->disk.volatile_cache)
+		WRITE_ONCE(node->sums.was_skipped, true);
 	return dstb_endpoint_is_unflushed(node->ep) ? DSTB_DATA_RISK_CACHE_LOST :
 						      DSTB_DATA_RISK_RESTARTED;
 }

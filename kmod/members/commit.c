@@ -366,18 +366,22 @@ static void close_journal(struct dstb_members *members)
 void dstb_commit_clean(struct dstb_members *members)
 {
 	struct dstb_write_intent *wi = members->wi;
-	bool clean;
+	bool clean, summed;
 
 	dstb_quiesce_end(members);
 	if (members->set->core->record.flags & DST_DISK_QUIESCED)
 		dstb_commit(members);
+	dstb_sums_store(wi->sums);
 	end_write_behind(members);
+	/* A node that has just been given up no longer keeps a page from being stored. */
+	summed = dstb_sums_store(wi->sums);
 	dstb_store_refresh(members);
 	close_journal(members);
 	if (!dstb_write_intent_flush(wi, NULL))
 		return;
 	dstb_write_intent_clean_now(wi);
-	if (!bitmap_empty(wi->unclean, wi->nr_regions) ||
+	if (!summed || !bitmap_empty(wi->stale, wi->nr_regions) ||
+	    !bitmap_empty(wi->unclean, wi->nr_regions) ||
 	    dstb_journal_refusal(members->path->parity, WRITE))
 		return;
 	spin_lock_irq(&members->set->lock);

@@ -52,6 +52,8 @@ void dstb_description_update(struct dstb_members *members)
 	u32 i;
 
 	super->settings = dstb_settings_get(set);
+	scoped_guard(spinlock_irq, &set->lock)
+		memcpy(&super->sums, &members->wi->sums->state, sizeof(super->sums));
 	for (i = 0; i < set->nr_nodes; i++)
 		note_node(super, set->nodes[i]);
 	note_roles(members);

@@ -73,7 +73,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 		dstb_bitmap_fill(wi, node);
 	} else if (!dstb_node_is_ready(node) &&
 		   (!dstb_node_is_write_behind(node) || !node->sync.missed)) {
-		err = dstb_bitmap_merge(wi, node);
+		err = dstb_bitmap_merge(wi, node, dstb_has_parity(&node->set->map.geo));
 	}
 	err = err ?: dstb_stripes_join(wi, node, full) ?: dstb_missed_track(wi, node, full);
 	if (err)
@@ -110,7 +110,18 @@ static int begin_partial(struct dstb_node *node)
 	node->sync.total = 0;
 	node->sync.done = 0;
 	node->sync.began_at = jiffies;
-	return dstb_bitmap_merge(wi, node);
+	return dstb_bitmap_merge(wi, node, true);
+}
+
+/* A node that has missed no write may have missed sums. */
+static int keep_data(struct dstb_node *node)
+{
+	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	int err = 0;
+
+	if (wi->sums->on && READ_ONCE(node->sums.was_skipped))
+		err = dstb_bitmap_merge(wi, node, true);
+	return err ?: dstb_missed_track(wi, node, false);
 }
 
 /*
@@ -271,6 +282,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 		WRITE_ONCE(node->sync.swept, dstb_node_gen(node)); /* it has missed no discard */
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
+	WRITE_ONCE(node->sums.was_skipped, node->sums.was_skipped && !ok);
 	if (ok)
 		dstb_events_post(&node->events, DSTB_ON_JOINED, reason);
 	spin_unlock_irq(&members->set->lock);
@@ -342,7 +354,7 @@ bool dstb_join(struct dstb_node *node)
 	else if (how > DSTB_JOIN_KEEP)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
 	else if (!err && has_bitmap)
-		err = dstb_missed_track(members->wi, node, false);
+		err = keep_data(node);
 	/*
 	 * Even a node that has missed nothing may lack the marks of other nodes' missed stripes
 	 * (M2).

@@ -37,6 +37,7 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 
 static const struct dstb_write_intent_ops coded_intent_ops = {
 	.resume = dstb_parity_workers_resume,
+	.unclean = kick_resync,
 };
 
 struct lost_commit {
@@ -104,8 +105,46 @@ static const struct dstb_parity_ops parity_ops = {
 	.replayed = replayed,
 };
 
+static void sums_stored(struct dstb_node_set *set)
+{
+	dstb_write_intent_sweep(dstb_members_of(set)->wi);
+}
+
+static void sums_dropped(struct dstb_node_set *set, u64 address, u32 nr_sectors)
+{
+	struct dstb_write_intent *wi = dstb_members_of(set)->wi;
+
+	dstb_stale_add(wi, NULL, dstb_write_intent_region(wi, address), NULL,
+		       max_t(u64, (u64)nr_sectors >> wi->shift, 1));
+	if (!READ_ONCE(set->client.dead))
+		kick_resync(set);
+}
+
+static bool flush_tables(struct dstb_node_set *set)
+{
+	bool ok = true;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		ok &= dstb_node_is_ready(set->nodes[i]) && dstb_node_is_whole(set->nodes[i]) &&
+		      dstb_write_intent_flush_node(dstb_members_of(set)->wi, set->nodes[i]);
+	return ok;
+}
+
+static void review_stale(struct dstb_node_set *set)
+{
+	dstb_stale_review(dstb_members_of(set)->wi);
+}
+
+static const struct dstb_sums_ops sums_ops = {
+	.stored = sums_stored,
+	.dropped = sums_dropped,
+	.flush = flush_tables,
+	.review = review_stale,
+};
+
 /**
- * dstb_member_init_regions() - prepare the bitmap, the journal and the resync
+ * dstb_member_init_regions() - prepare the checksums, the bitmap, the journal and the resync
  * @members:	the membership of the volume; its superblock is filled in
  *
  * Context: process, may sleep.
@@ -116,7 +155,9 @@ int dstb_member_init_regions(struct dstb_members *members)
 	members->wi->ops = dstb_has_parity(&members->set->map.geo) ? &coded_intent_ops :
 								     &write_intent_ops;
 	dstb_clean_init(members->wi);
-	return dstb_map_io_track(members) ?: dstb_write_intent_init(members->wi) ?:
+	members->wi->sums->ops = &sums_ops;
+	return dstb_map_io_track(members) ?: dstb_sums_init(members->wi->sums, members->super) ?:
+	       dstb_write_intent_init(members->wi) ?:
 	       dstb_lost_init(&members->wi->lost, members->super) ?:
 	       dstb_parity_init(members->path, &parity_ops, &members->super->journal) ?:
 	       dstb_resync_init(&members->sync, members->path, &sync_ops, &members->super->scrub);
@@ -138,6 +179,7 @@ void dstb_member_start(struct dstb_members *members)
 		dstb_life_start(set->nodes[i]);
 	dstb_nodes_kick_commit(set);
 	dstb_write_intent_kick(members->wi);
+	dstb_meta_later(&members->wi->sums->work, DSTB_WRITE_BACK);
 	dstb_parity_start(members->path->parity);
 	dstb_resync_kick(members->sync);
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
@@ -177,6 +219,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	dstb_meta_disable(&members->write_behind_work);
 	dstb_meta_disable(&members->map_io.work);
 	dstb_write_intent_stop(members->wi);
+	dstb_sums_stop(members->wi->sums);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);
 	if (members->set->store_wq)
@@ -194,6 +237,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 void dstb_member_exit(struct dstb_members *members)
 {
 	dstb_parity_exit(members->path->parity);
+	dstb_sums_exit(members->wi->sums);
 	dstb_write_intent_exit(members->wi);
 	dstb_super_exit(members);
 	dstb_map_io_exit(members);

@@ -215,20 +215,25 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 address)
 {
 	const struct dstb_map *map = &e->set->map;
-	u32 extent = address >> map->geo.shift, len;
+	u32 extent = address >> map->geo.shift, part, len;
 	u64 base = dstb_extent_sectors(&map->geo, extent);
 	u64 end = dstb_extent_sectors(&map->geo, extent + 1);
 	struct dstb_switch s = { .extent = extent };
 
 	dstb_map_get(map, extent, &s.to);
-	if (s.to.written && s.to.nr > 1) {
+	if (s.to.written && (s.to.nr > 1 || wi->sums->on)) {
 		dstb_bitmap_set(wi, extent, s.to.written);
 		if (!dstb_bitmap_write(wi) || dstb_bitmap_any_bad(wi))
 			return -EIO;
 	}
 	begin(e, REQ_OP_WRITE_ZEROES, NULL);
-	for (; (len = dstb_map_next_written(map, &address, end, U32_MAX)); address += len)
+	for (; (len = dstb_map_next_written(map, &address, end, U32_MAX)); address += len) {
+		part = -address % DST_DISK_SUM_BLOCK;
+		if (part)
+			dstb_sums_forget(wi->sums, address, 0);
+		dstb_sums_set(wi->sums, address + part, 0, len - part, NULL);
 		add_holders(e, &s, address - base, len, NULL);
+	}
 	run(e);
 	return result_of(e, extent, &s.to) || !bitmap_empty(e->failed, DSTB_MAX_NODES) ? -EIO : 0;
 }

@@ -529,6 +529,26 @@ static void attribute_errors(struct dstb_fill *fill, bool alone)
 	}
 }
 
+/* The sums change before the data, so that no export forgets the zeroes too early (C18). */
+static void sum_batch(struct dstb_fill *fill)
+{
+	const struct dstb_geometry *geo = extent_locks_of(fill)->geo;
+	struct dstb_sums *sums = fill->members->wi->sums;
+	u32 extent, shard, left, i;
+
+	for (i = 0; sums->on && i < fill->nr; i++) {
+		extent = fill->switches[i].extent;
+		for (left = fill->switches[i].err ? 0 : fill->subextents[i]; left; left &= left - 1)
+			for (shard = 0; shard < dstb_nr_shards(geo); shard++)
+				dstb_sums_set(sums, dstb_subextent_address(geo, extent, __ffs(left)),
+					      shard, dstb_subextents_sectors(geo, 1),
+					      dstb_first_write_data_find(fill->payload, extent,
+									 __ffs(left)));
+	}
+	/* No write waits for this batch. Its bits would only lengthen the resync after a crash. */
+	fill->switching.has_sums = fill->background && sums->on && dstb_sums_store(sums);
+}
+
 static void fill_batch(struct dstb_fill *fill)
 {
 	int err = dstb_journal_settle(fill->members->path->parity);
@@ -540,6 +560,7 @@ static void fill_batch(struct dstb_fill *fill)
 		fill->switches[i].err = err;
 	fill->payload = fill->slow && !fill->background && !fill->members->path->coding ?
 			dstb_first_write_data_load(fill) : NULL;
+	sum_batch(fill);
 	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES);

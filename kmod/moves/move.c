@@ -50,7 +50,9 @@ static int read_exclusive(struct dstb_copier *copier, u32 leg,
 	/* A discard may have come first. A first write would make the subextent stale again. */
 	if (!err && dstb_map_has_data(&m->sync->set->map, copier->address)) {
 		dstb_sync_begin(copier);
+		copier->has_extent = true;
 		err = read(copier, leg);
+		copier->has_extent = false;
 	}
 	if (locked_here)
 		unlock_extent(m);
@@ -89,6 +91,8 @@ static int move_run(struct dstb_copier *copier)
 	if (dstb_setting(m->sync->set, DST_SET_PAUSED))
 		return -EAGAIN;
 	err = min(dstb_run_read(copier, false), 0);
+	if (!err && !copier->rows)
+		dstb_sums_touch(m->sync->wi->sums, copier->address, 0, copier->place.nr_sectors);
 	for (i = 0; i < m->s->to.nr && !err; i++) {
 		to.node = dstb_slot_node(m->s->to.slots[i]);
 		to.shard = m->s->to.shards[i];
@@ -142,7 +146,9 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 	*m = (struct dstb_move) {
 		.moves = moves, .sync = moves->members->sync, .locks = locks,
 		.s = &batch->switches[i], .from = &batch->from[i],
+		.sums = { .extent = batch->switches[i].extent, .to = &batch->switches[i].to },
 	};
+	dstb_sums_begin_move(m->sync->wi->sums, &m->sums);
 	if (!m->from->written)
 		return;
 	/* A new holder gets all data. Without one, those that stay must show that they have it. */
@@ -198,6 +204,8 @@ static void each_move(struct dstb_moves *moves, struct dstb_batch *batch,
 
 static void lock_extent(struct dstb_move *m)
 {
+	scoped_guard(spinlock_irq, &m->sync->set->lock)
+		m->s->err = m->s->err ?: m->sums.failed ? -EAGAIN : 0;
 	if (!m->s->err && !dstb_extent_trylock(m->locks, m->s->extent, DSTB_LOCK_MOVE))
 		m->s->err = -EAGAIN;
 }
@@ -210,6 +218,7 @@ static void unlock_if_failed(struct dstb_move *m)
 
 static void end_move(struct dstb_move *m)
 {
+	dstb_sums_end_move(m->sync->wi->sums, &m->sums);
 	if (m->copying)
 		dstb_extent_end_copy(m->locks, m->copying);
 	else if (m->copy.err == -EIO)
@@ -240,6 +249,8 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 		      READ_ONCE(moves->members->sync->stop), TASK_IDLE, MAX_SCHEDULE_TIMEOUT);
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
+	/* Sums that change later belong to writes, whose bits go to the new holders. */
+	dstb_sums_store(moves->members->wi->sums);
 	each_move(moves, batch, lock_extent);
 	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
 		finish_copy(&batch->each[i], end);

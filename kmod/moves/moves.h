@@ -33,6 +33,7 @@ struct dstb_switch {
  * @nr:		length of @all
  * @mios:	memory for DSTB_MAX_ROUND flushes
  * @deadline:	NULL, or one for each wait for the holders. Its callback may set errors
+ * @has_sums:	the holders have got the sums of the new subextents, so these need no bits (C6)
  * @ticket:	of the rounds that give the holders their bitmap sequence numbers
  * @gen:	of the record
  */
@@ -43,6 +44,7 @@ struct dstb_switching {
 	u32 nr;
 	struct dstb_meta_io *mios;
 	struct dstb_deadline *deadline;
+	bool has_sums;
 	u64 ticket;
 	struct dstb_gen gen;
 };
@@ -56,6 +58,7 @@ struct dstb_switching {
  * @from:	the old entry
  * @copy:	fills the new holders; without any, it verifies those that stay
  * @copying:	tracks the writes to the extent; NULL if nothing is copied
+ * @sums:	lets the new holders get the sums
  */
 struct dstb_move {
 	struct dstb_moves *moves;
@@ -65,6 +68,7 @@ struct dstb_move {
 	const struct dstb_extent *from;
 	struct dstb_copy copy;
 	struct dstb_copying *copying;
+	struct dstb_sums_move sums;
 };
 
 /**

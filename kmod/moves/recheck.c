@@ -9,6 +9,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
+#include "io/mend.h"
 #include "moves/moves.h"
 #include "node/last_holders.h"
 #include "regions/erasures.h"
@@ -181,8 +182,7 @@ static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 
 		if (copier->rows && source == node)
 			err = dstb_rebuild_leg(copier, i, 0, nr_sectors, copier->from);
 		else if (!copier->rows && source != node && dstb_node_in_sync(source))
-			err = dstb_meta_io_one(source, REQ_OP_READ, place->legs[i].sector,
-					       nr_sectors, copier->from);
+			err = dstb_sync_read(copier, &place->legs[i], 0, nr_sectors, copier->from);
 	}
 	if (err || !may_overwrite(moves->members->wi, node, address, nr_sectors) ||
 	    !dstb_sync_is_valid(copier))
@@ -266,20 +266,24 @@ static bool can_read(struct dstb_moves *moves, u64 address, u32 shard, u32 nr_se
 {
 	struct dstb_write_intent *wi = moves->members->wi;
 	u32 nr = dstb_write_intent_region(wi, address), i;
-	struct dstb_placement place;
 	struct dstb_copier *copier;
 
 	if (!dstb_map_has_data(&wi->set->map, address))
 		return true;
+	/* Only a whole block can be verified. */
+	if (wi->sums->on && dstb_splits_block(address, nr_sectors) &&
+	    !dstb_block_is_exempt(wi, round_down(address, DSTB_PART))) {
+		nr_sectors = round_up(address + nr_sectors, DSTB_PART) - round_down(address, DSTB_PART);
+		address = round_down(address, DSTB_PART);
+	}
+	copier = copier_for(moves, address, nr_sectors);
 	if (dstb_has_parity(&wi->set->map.geo)) {
-		copier = copier_for(moves, address, nr_sectors);
 		dstb_run_rows(copier, 0, nr_sectors, BIT(shard));
 		return !dstb_run_read_rows(copier);
 	}
-	dstb_locate(&wi->set->map, address, nr_sectors, &place);
-	for (i = 0; i < place.nr_legs; i++)
-		if (dstb_node_has_region(wi->set->nodes[place.legs[i].node], nr) &&
-		    !transfer(test_io(moves, &place.legs[i], nr_sectors), REQ_OP_READ))
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if (dstb_node_has_region(dstb_run_node(copier, i), nr) &&
+		    !dstb_sync_read(copier, &copier->place.legs[i], 0, nr_sectors, copier->from))
 			return true;
 	return false;
 }

@@ -49,16 +49,17 @@ static void flush_holders(struct dstb_switching *sw)
 }
 
 /* Returns the subextents whose bits must be on the disks before the switch. */
-static u32 needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
+static u32 needs_bits(const struct dstb_switching *sw, const struct dstb_switch *s)
 {
+	struct dstb_node_set *set = sw->members->set;
 	struct dstb_extent from;
-	u32 needs;
 
-	spin_lock_irq(&set->lock);
+	lockdep_assert_held(&set->lock);
 	dstb_map_get(&set->map, s->extent, &from);
-	needs = dstb_core_switch_needs_bits(set->core, &from, &s->to);
-	spin_unlock_irq(&set->lock);
-	return needs;
+	return dstb_core_switch_needs_bits(set->core, &from, &s->to) |
+	       (!sw->has_sums &&
+		dstb_sums_cover(sw->members->wi->sums, dstb_extent_sectors(&set->map.geo, s->extent)) ?
+		s->to.written & ~from.written : 0);
 }
 
 /*
@@ -70,11 +71,14 @@ static bool mark_bits(struct dstb_switching *sw)
 	struct dstb_write_intent *wi = sw->members->wi;
 	struct dstb_switch *s;
 	bool any = false;
+	u32 subextents;
 
 	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		if (s->err)
 			continue;
-		any |= dstb_bitmap_set(wi, s->extent, needs_bits(wi->set, s));
+		scoped_guard(spinlock_irq, &wi->set->lock)
+			subextents = needs_bits(sw, s);
+		any |= dstb_bitmap_set(wi, s->extent, subextents);
 		dstb_bitmap_mark_extent(wi, s->extent, &s->to);
 	}
 	return any;
@@ -243,9 +247,11 @@ static bool has_failing_newcomer(const struct dstb_members *members, const struc
 	return false;
 }
 
-static int check(struct dstb_members *members, const struct dstb_baseline *baseline,
-		 const struct dstb_switch *s, const struct dstb_extent *from)
+static int check(const struct dstb_switching *sw, const struct dstb_switch *s,
+		 const struct dstb_extent *from)
 {
+	const struct dstb_baseline *baseline = sw->baseline;
+	struct dstb_members *members = sw->members;
 	struct dstb_write_intent *wi = members->wi;
 	bool new_data = has_new_data(members, s);
 	u32 left;
@@ -269,8 +275,7 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 		return -EAGAIN;
 	if (has_failing_newcomer(members, from, s))
 		return -EIO;
-	left = dstb_core_switch_needs_bits(members->set->core, from, &s->to);
-	for (; left; left &= left - 1)
+	for (left = needs_bits(sw, s); left; left &= left - 1)
 		if (dstb_bitmap_is_bad(wi, dstb_subextent_region(wi, s->extent, __ffs(left))))
 			return -EIO;
 	return 0;
@@ -325,7 +330,7 @@ static bool switch_locked(struct dstb_switching *sw)
 	may = !set->client.dead && dstb_core_may_switch(set->core);
 	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		dstb_map_get(&set->map, s->extent, &from);
-		s->err = s->err ?: may ? check(members, sw->baseline, s, &from) : -EAGAIN;
+		s->err = s->err ?: may ? check(sw, s, &from) : -EAGAIN;
 		if (!s->err)
 			switch_one(members, s, &from, holders);
 		any |= !s->err;

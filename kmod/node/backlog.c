@@ -363,7 +363,7 @@ static bool wait_for_room(struct dstb_leg *leg)
 static bool note_unsettled(const struct dstb_leg *leg)
 {
 	return !is_data(leg) || (leg->req->internal && leg->req->op == REQ_OP_DISCARD) ||
-	       dstb_unsettled_add(leg);
+	       dstb_unsettled_add(leg->node, leg->sector, leg->req->nr_sectors);
 }
 
 /* Returns the entry for a write or flush, or NULL without memory. */

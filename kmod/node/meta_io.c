@@ -25,7 +25,7 @@ struct meta_request {
 /* Data has its own reserves, so that metadata never waits for a node that hangs. */
 static bool is_data(const struct dstb_meta_io *mio)
 {
-	return mio->bulk || mio->for_user;
+	return mio->bulk || mio->for_user || mio->ended;
 }
 
 static void end_request(struct dstb_leg *leg, blk_status_t status)
@@ -48,7 +48,11 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	if (mr->req.data)
 		bio_put(mr->req.data);
 	mempool_free(mr, is_data(mio) ? &set->bulk_pool : &set->meta_pool);
-	dstb_io_batch_put(batch); /* must be last: the waiter may then free @batch and @mio */
+	/* This must be last: @batch and @mio may then be freed. */
+	if (batch)
+		dstb_io_batch_put(batch);
+	else
+		mio->ended(mio);
 }
 
 static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
@@ -98,7 +102,8 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 	struct bio *bio = mio->op == REQ_OP_FLUSH ? NULL : meta_bio(set, mio);
 	struct dstb_leg *leg = &mr->leg;
 
-	atomic_inc(&batch->left);
+	if (batch)
+		atomic_inc(&batch->left);
 	mr->mio = whole;
 	mr->chunk = chunk;
 	mr->batch = batch;
@@ -122,6 +127,12 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 		dstb_node_start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
+}
+
+/* Starts an I/O for which no task waits. Process context; may sleep on the mempools. */
+void dstb_meta_io_start(struct dstb_meta_io *mio)
+{
+	meta_start(mio->node->set, mio, mio, (struct dstb_chunk) {}, NULL);
 }
 
 /* Sends bulk I/O in chunks, at the pace of its node. It stops after an error. */

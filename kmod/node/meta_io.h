@@ -28,6 +28,7 @@
  * @buf:	data, or NULL; kernel memory in whole pages, or from vmalloc()
  * @failed:	NULL, or is called as soon as it has failed, in any context
  * @arg:	for @failed
+ * @ended:	for dstb_meta_io_start(): is called at its end, in any context
  */
 struct dstb_meta_io {
 	struct dstb_node *node;
@@ -45,6 +46,7 @@ struct dstb_meta_io {
 	void *buf;
 	void (*failed)(const struct dstb_meta_io *mio);
 	void *arg;
+	void (*ended)(struct dstb_meta_io *mio);
 };
 
 /**
@@ -65,6 +67,7 @@ static inline long dstb_deadline_left(const struct dstb_deadline *deadline)
 /* The longest I/O: 1 MiB. */
 #define DSTB_META_IO_SECTORS	2048U
 
+void dstb_meta_io_start(struct dstb_meta_io *mio);
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr);
 void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
 			 struct dstb_deadline *deadline);

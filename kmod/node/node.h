@@ -234,17 +234,17 @@ struct dstb_node_sync {
  * @other_size:	during a resize, the size of the data area that has a second table; or 0
  * @recent:	the recent writes of its export at the assembly; NULL if any block may be newer.
  *		RCU-protected
+ * @ignores_recent: it may be newer for another reason than these
  * @is_stale:	its data may be newer than the sums in the stale regions
- * @was_skipped: it may lack sums of data that it has, because it was given up
- * @turns:	how often its export is still to be told to forget. Only the write-back uses it
+ * @was_skipped: it may lack sums of data that it has, because it was given up or has restarted
  */
 struct dstb_node_sums {
 	atomic64_t repaired;
 	u64 other_size;
 	void __rcu *recent;
+	bool ignores_recent;
 	bool is_stale;
 	bool was_skipped;
-	u8 turns;
 };
 
 /**
@@ -688,7 +688,7 @@ void dstb_backlog_init(struct dstb_node *node);
 void dstb_backlog_exit(struct dstb_node *node);
 
 /* unsettled.c */
-bool dstb_unsettled_add(const struct dstb_leg *leg);
+bool dstb_unsettled_add(struct dstb_node *node, u64 sector, u32 nr_sectors);
 bool dstb_unsettled_has(struct dstb_node *node, u64 sector);
 bool dstb_unsettled_prune(struct dstb_node *node, u64 settled);
 

@@ -145,6 +145,7 @@ void dstb_node_destroy(struct dstb_node *node)
 	kvfree(node->sync.lacks);
 	kvfree(node->sync.left);
 	kvfree(node->sync.missed);
+	kvfree(rcu_access_pointer(node->sums.recent));
 	dstb_endpoint_free(node->ep);
 	kfree(node);
 }

@@ -12,11 +12,10 @@ static unsigned long key_of(const struct dstb_node *node, u64 sector)
 	return (sector - geo->data_offset) >> dstb_geometry_region_shift(geo);
 }
 
-/* Notes a write of data that enters the backlog. Returns false without memory. */
-bool dstb_unsettled_add(const struct dstb_leg *leg)
+/* Notes a write of data, or of its sums, that enters the backlog. Returns false without memory. */
+bool dstb_unsettled_add(struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
-	struct dstb_node *node = leg->node;
-	unsigned long key, last = key_of(node, leg->sector + leg->req->nr_sectors - 1);
+	unsigned long key, last = key_of(node, sector + nr_sectors - 1);
 	struct xarray *regions = &node->backlog.regions;
 	void *bitmap_epoch;
 	int err = 0;
@@ -25,7 +24,7 @@ bool dstb_unsettled_add(const struct dstb_leg *leg)
 	/* Read it under the lock, so that no older bitmap epoch replaces a newer one. */
 	bitmap_epoch = xa_mk_value(data_race(node->set->core->bitmap_epoch) >>
 				   DSTB_BITMAP_EPOCH_BITS & LONG_MAX);
-	for (key = key_of(node, leg->sector); key <= last && !err; key++)
+	for (key = key_of(node, sector); key <= last && !err; key++)
 		err = xa_err(__xa_store(regions, key, bitmap_epoch, GFP_ATOMIC | __GFP_NOWARN));
 	xa_unlock(regions);
 	return !err;

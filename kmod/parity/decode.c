@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides what the shards that were read say about a row. Data has no checksums, so only a spare
+ * Decides what the shards that were read say about a row. Where they have no sums, only a spare
  * shard can show that another one is wrong. No shard is rebuilt from shards that are known to
  * differ: a read that fails is better than one that returns garbage.
  *
@@ -78,6 +78,7 @@ void dstb_row_decode(struct dstb_rows *s, struct dstb_row *row)
 	row->valid |= zeroes;
 	if (hweight16(row->valid) < word.geo->data)
 		return;
+	dstb_row_settle(s, row);
 	dstb_code_complete(&word, row->valid);
 	row->agreement = compare(s, row);
 	if (row->agreement != DSTB_SHARDS_DIFFER)

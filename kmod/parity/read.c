@@ -138,7 +138,7 @@ static void ask_repair(struct dstb_rows *s, struct dstb_node *node,
 		dstb_node_failed(node, DSTB_NO_EXTENT, "many reads failed");
 }
 
-/* Lets the worker repair the shards that could not be read, and look into those that differ. */
+/* Lets the worker repair the shards that could not be read, and look into wrong ones. */
 static void ask_repairs(struct dstb_rows *s)
 {
 	const struct dstb_row *first, *next, *end = s->all + s->nr;
@@ -147,9 +147,10 @@ static void ask_repairs(struct dstb_rows *s)
 	u32 i;
 
 	dstb_for_each_row(s)
-		if (dstb_row_has_differed(row) &&
-		    !(row->mismatched &&
-		      dstb_mismatch_has(s->path->wi, row->address, DST_DISK_ROW)))
+		if ((row->damaged && !dstb_row_error(s, row)) ||
+		    (dstb_row_has_differed(row) &&
+		     !(row->mismatched &&
+		       dstb_mismatch_has(s->path->wi, row->address, DST_DISK_ROW))))
 			s->path->parity->ops->check(s->path->set, row->address);
 	for (first = s->all; first < end; first = next) {
 		failed = dstb_row_failed_holders(first);

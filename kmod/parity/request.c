@@ -30,6 +30,28 @@ static u32 cut(const struct dstb_io_path *path, const struct bio *bio, u64 addre
 	return min(rounddown(nr_sectors, stripe), most * geo->data);
 }
 
+static void drop_sums(struct dstb_io *io)
+{
+	if (io->sums)
+		dstb_page_put(no_free_ptr(io->sums));
+}
+
+static void verify(struct dstb_sums_waiter *waiter)
+{
+	struct dstb_io *io = container_of(waiter, struct dstb_io, sums_waiter);
+
+	if (io->sums && dstb_read_awaits_sums(io, verify))
+		return;
+	if (likely(!io->sums || dstb_read_passes(io))) {
+		dstb_io_finish(io, BLK_STS_OK);
+		return;
+	}
+	/* A parity worker reads the shard again, with its rows locked. */
+	io->suspect = 0;
+	drop_sums(io);
+	dstb_parity_workers_request(io);
+}
+
 static void read_ended(struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_io *io = dstb_leg_io(leg);
@@ -38,9 +60,10 @@ static void read_ended(struct dstb_leg *leg, blk_status_t status)
 	if (likely(!status && dstb_node_gen(leg->node) == leg->sync_gen)) {
 		atomic64_inc(&leg->counts->done[READ]);
 		dstb_endpoint_read_ended(leg);
-		dstb_io_finish(io, BLK_STS_OK);
+		verify(&io->sums_waiter);
 		return;
 	}
+	drop_sums(io);
 	/* A parity worker has pages that suit each disk, and may wait. */
 	if (!status || dstb_status_is_neutral(status))
 		io->suspect = 0;
@@ -85,6 +108,16 @@ static bool may_read(struct dstb_io *io, u32 slot)
 	       !is_hedged(io, node);
 }
 
+/* Returns false if a read can't be verified in place. */
+static bool get_sums(struct dstb_io *io, u32 shard)
+{
+	struct dstb_sums *sums = io->path->wi->sums;
+
+	if (sums->on && !dstb_splits_block(io->address, io->req.nr_sectors))
+		io->sums = dstb_page_try_get(sums, io->address, shard);
+	return io->sums || !sums->on;
+}
+
 /* Returns false if a read needs a parity worker. */
 static bool read_shard(struct dstb_io *io)
 {
@@ -100,10 +133,12 @@ static bool read_shard(struct dstb_io *io)
 	for (i = 0; i < entry.nr; i++) {
 		if (entry.shards[i] != shard || !may_read(io, entry.slots[i]))
 			continue;
+		if (!get_sums(io, shard))
+			return false;
 		io->suspect = BIT(i);
 		io->req.nr_legs = entry.nr;
 		io->req.end = read_ended;
-		dstb_leg_start(io->legs, false);
+		dstb_read_start(io->legs, false);
 		return true;
 	}
 	return false;

@@ -107,6 +107,8 @@ static void end_leg(struct dstb_rows *s, const struct dstb_meta_io *mio,
 			row->bad |= holder;
 		}
 	}
+	if (!err && mio->op == REQ_OP_READ)
+		dstb_rows_verify(s, mio, leg);
 }
 
 static void run_legs(struct dstb_rows *s)
@@ -116,6 +118,8 @@ static void run_legs(struct dstb_rows *s)
 
 	/* The wait for the legs sends what the plug has. */
 	blk_start_plug(&plug);
+	for (i = 0; i < s->nr_legs && s->mios->op == REQ_OP_READ; i++)
+		dstb_rows_prefetch(s, &s->all[s->legs[i].first], s->legs[i].shard, &s->mios[i]);
 	dstb_meta_io_run(s->path->set, s->mios, s->nr_legs);
 	blk_finish_plug(&plug);
 	for (i = 0; i < s->nr_legs; i++)

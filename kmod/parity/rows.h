@@ -23,17 +23,20 @@ enum dstb_agreement {
 };
 
 /**
- * struct dstb_row - one row. The masks up to @held are of shards, the others of holders
+ * struct dstb_row - one row. The masks up to @unsure are of shards, the others of holders
  * @address:	a multiple of DST_DISK_ROW
  * @want:	to be read, or written
  * @valid:	are in memory
  * @changed:	get data of requests
  * @covered:	get all their data from requests
  * @held:	have a holder in service that has the row
+ * @verified:	match their sums
+ * @unsure:	fail their sums, but may be newer
  * @send:	get a leg in this round
  * @done:	were read, or written
  * @suspect:	have failed a read
  * @bad:	have failed again, for this row alone
+ * @damaged:	are @bad because they fail their sums
  * @away:	could not be reached
  * @agreement:	enum dstb_agreement. The caller of a read may set DSTB_SHARDS_COMPARED
  * @mismatched:	sectors in which that read has found a difference, and could not correct it
@@ -46,10 +49,13 @@ struct dstb_row {
 	u16 changed;
 	u16 covered;
 	u16 held;
+	u16 verified;
+	u16 unsure;
 	u32 send;
 	u32 done;
 	u32 suspect;
 	u32 bad;
+	u32 damaged;
 	u32 away;
 	u8 agreement;
 	u8 mismatched;
@@ -78,6 +84,7 @@ struct dstb_row_leg {
  * @prefer:	of two holders with the same shard, one in this mask is read
  * @blamed:	the disk that the operator calls wrong, or null
  * @repairs:	the caller itself repairs what a read finds
+ * @accepts:	the operator accepts shards that fail their sums, if no others can replace them
  * @stripes_version: that the holders must store before a write ends, or 0: regions/stripes.c
  * @err:	the last error that more rounds can't overcome
  * @awaited:	a node for which a write must wait, or NULL
@@ -95,6 +102,7 @@ struct dstb_rows {
 	u32 prefer;
 	uuid_t blamed;
 	bool repairs;
+	bool accepts;
 	u64 stripes_version;
 	int err;
 	struct dstb_node *awaited;
@@ -172,7 +180,7 @@ static inline u32 dstb_row_extent(const struct dstb_rows *s, const struct dstb_r
 
 static inline u32 dstb_row_failed_holders(const struct dstb_row *row)
 {
-	return (row->suspect | row->bad) & ~row->done;
+	return (row->suspect | row->bad) & ~(row->done | row->damaged);
 }
 
 /* Returns true if the shards of a row, as they are on the disks, were found to differ. */
@@ -221,6 +229,25 @@ int dstb_rows_read(struct dstb_rows *s);
 void dstb_rows_peek(struct dstb_rows *s);
 bool dstb_row_disks_work(struct dstb_rows *s, const struct dstb_row *row, u32 *tested);
 bool dstb_rows_disks_work(struct dstb_rows *s);
+
+/* verify.c */
+enum dstb_shard_worth {
+	DSTB_SHARD_RIGHT,
+	DSTB_SHARD_UNSUMMED,
+	DSTB_SHARD_NEWER,	/* it fails a sum that may be old */
+	DSTB_SHARD_WRONG,
+	DSTB_SHARD_UNDECIDED,	/* a holder that is away may have a later sum */
+};
+
+enum dstb_shard_worth dstb_shard_verify(const struct dstb_write_intent *wi,
+					struct dstb_sums_page *page, u64 address,
+					const struct dstb_node *node, u64 sector, const void *data);
+void dstb_rows_prefetch(const struct dstb_rows *s, const struct dstb_row *first, u32 shard,
+			const struct dstb_meta_io *mio);
+void dstb_rows_verify(struct dstb_rows *s, const struct dstb_meta_io *mio,
+		      const struct dstb_row_leg *leg);
+void dstb_row_sum(const struct dstb_rows *s, const struct dstb_row *row, unsigned long shards);
+void dstb_row_settle(struct dstb_rows *s, struct dstb_row *row);
 
 /* write.c */
 int dstb_rows_must_yield(const struct dstb_io_path *path);

@@ -202,6 +202,8 @@ int dstb_rows_write(struct dstb_rows *s)
 	int err;
 
 	begin(s);
+	dstb_for_each_row(s)
+		dstb_row_sum(s, row, row->want);
 	smp_mb(); /* set the bits, then read the conditions: pairs with begin_resync() */
 	err = write_all(s);
 	smp_mb(); /* end the legs, then look: pairs with dstb_extent_begin_copy() */

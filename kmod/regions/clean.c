@@ -24,7 +24,8 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned
 
 	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
 	/* If a journal is lost, only the bits say where rows are torn. */
-	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->set->torn) || dstb_region_is_hot(wi, nr) ||
+	if (test_bit(nr, wi->unclean) || test_bit(nr, wi->stale) || READ_ONCE(wi->set->torn) ||
+	    dstb_region_is_hot(wi, nr) ||
 	    !dstb_core_may_clear_bits(wi->set->core, &entry))
 		return false;
 	for (i = 0; i < entry.nr; i++) {
@@ -36,10 +37,12 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned
 	return true;
 }
 
+/* The flush of a pass must cover the sums, too (C10). Their write-back asks for a sweep. */
 static bool is_worth_a_pass(const struct dstb_write_intent *wi, u32 nr)
 {
 	return nr < wi->nr_regions && test_bit(nr, wi->bits) &&
-	       (may_clean(wi, nr, NULL) || dstb_missed_may_forget(wi, nr));
+	       (may_clean(wi, nr, NULL) || dstb_missed_may_forget(wi, nr)) &&
+	       dstb_sums_are_stored(wi->sums, (u64)nr << wi->shift, BIT_ULL(wi->shift));
 }
 
 /* ---- the start of a pass ---- */

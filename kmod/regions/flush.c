@@ -27,13 +27,13 @@ void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
 	spin_lock_irqsave(&set->lock, flags);
 	WRITE_ONCE(wi->all_unclean_gen, wi->all_unclean_gen + 1);
 	spin_unlock_irqrestore(&set->lock, flags);
+	dstb_stale_add(wi, NULL, 0, NULL, U32_MAX);
 	/* Shards are written with FUA, and there is no first copy to make the others equal to. */
-	if (dstb_has_parity(&set->map.geo))
-		return;
-	rcu_read_lock(); /* resize.c replaces the bitmaps */
-	for_each_set_bit(nr, wi->bits, wi->nr_regions)
-		set_bit(nr, wi->unclean);
-	rcu_read_unlock();
+	if (!dstb_has_parity(&set->map.geo)) {
+		guard(rcu)(); /* resize.c replaces the bitmaps */
+		for_each_set_bit(nr, wi->bits, wi->nr_regions)
+			set_bit(nr, wi->unclean);
+	}
 	if (!READ_ONCE(set->client.dead) && READ_ONCE(set->started))
 		wi->ops->unclean(set);
 }

@@ -16,6 +16,7 @@
 #include "regions/failures.h"
 #include "regions/extent_lock.h"
 #include "regions/lost.h"
+#include "sums/sums.h"
 
 /**
  * struct dstb_leg_addr - the location of one copy of a run of sectors
@@ -194,6 +195,7 @@ struct dstb_stripes {
 /**
  * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
+ * @sums:	the checksums of the volume
  * @ops:	callbacks to the owner
  * @bits:	the bits that are on the holders of their regions, or are being written
  * @nr_regions:	number of regions
@@ -201,6 +203,7 @@ struct dstb_stripes {
  * @unclean:	regions whose copies may differ although no node lacks them
  * @seen:	unclean regions that were read; the resync takes them first
  * @unchecked:	regions whose shards the worker is to compare: resync/check.c
+ * @stale:	regions whose data may be newer than their sums: stale.c
  * @stripes:	with parity, what the holders that are not in sync have missed
  * @idle:	regions that have had no write and no lock since @pass began
  * @buckets:	hash table of the slots in use
@@ -237,6 +240,7 @@ struct dstb_stripes {
  */
 struct dstb_write_intent {
 	struct dstb_node_set *set;
+	struct dstb_sums *sums;
 	const struct dstb_write_intent_ops *ops;
 	unsigned long *bits;
 	u32 nr_regions;
@@ -244,6 +248,7 @@ struct dstb_write_intent {
 	unsigned long *unclean;
 	unsigned long *seen;
 	unsigned long *unchecked;
+	unsigned long *stale;
 	struct dstb_stripes stripes;
 	unsigned long *idle;
 	struct dstb_write_intent_bucket *buckets;
@@ -376,7 +381,7 @@ bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
 bool dstb_bitmap_retry(struct dstb_write_intent *wi);
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
 void dstb_bitmap_write_many(struct dstb_write_intent *wi, unsigned long *nodes);
-int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node);
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool stale);
 int dstb_bitmap_load(struct dstb_write_intent *wi, struct dstb_node *node);
 void dstb_bitmap_fill(struct dstb_write_intent *wi, const struct dstb_node *node);
 unsigned long *dstb_bitmap_alloc(u32 nr_regions);
@@ -412,7 +417,8 @@ static inline enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi,
 /* suspect.c */
 void dstb_suspect_mark(struct dstb_write_intent *wi, u32 extent);
 void dstb_suspect_verify_again(struct dstb_write_intent *wi, u32 extent);
-bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, bool sure);
+void dstb_suspect_report(struct dstb_write_intent *wi, u32 extent);
+bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, enum dst_disk_kept failed);
 bool dstb_suspect_needs_holder(struct dstb_write_intent *wi, u32 extent, u32 node);
 bool dstb_suspect_forbids_switch(struct dstb_write_intent *wi, u32 extent,
 				 const struct dstb_extent *from, const struct dstb_extent *to);
@@ -481,6 +487,22 @@ u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct d
 bool dstb_rounds_pending(const struct dstb_node *node, u64 ticket);
 void dstb_rounds_drain(struct dstb_node *node);
 void dstb_rounds_drain_all(struct dstb_write_intent *wi);
+
+/* stale.c */
+bool dstb_may_be_newer(const struct dstb_write_intent *wi, const struct dstb_node *node,
+		       u64 address, u64 sector);
+void dstb_stale_add(struct dstb_write_intent *wi, const struct dstb_node *node, u32 first,
+		    const unsigned long *bits, u32 nr);
+void dstb_stale_after_crash(struct dstb_write_intent *wi);
+void dstb_stale_review(struct dstb_write_intent *wi);
+
+/* Returns true if one holder's sums will not do for an address: another one may have later ones. */
+static inline bool dstb_needs_confirmation(const struct dstb_write_intent *wi,
+					   const struct dstb_sums_page *page, u64 address)
+{
+	return !dstb_page_is_confirmed(page) &&
+	       test_bit(dstb_write_intent_region(wi, address), wi->stale);
+}
 
 /* stripes.c */
 void dstb_stripes_mark(struct dstb_write_intent *wi, u64 address, u32 nr_sectors, u32 shard);

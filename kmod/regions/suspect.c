@@ -32,6 +32,14 @@ void dstb_suspect_mark(struct dstb_write_intent *wi, u32 extent)
 		WRITE_ONCE(wi->verify, true);
 }
 
+/* Like dstb_suspect_mark(), for a request to a volume with copies. */
+void dstb_suspect_report(struct dstb_write_intent *wi, u32 extent)
+{
+	dstb_suspect_mark(wi, extent);
+	if (!READ_ONCE(wi->set->client.dead) && READ_ONCE(wi->set->started))
+		wi->ops->unclean(wi->set);
+}
+
 /* Verifies an extent that has got lost sectors. Their list says more exactly who must stay. */
 void dstb_suspect_verify_again(struct dstb_write_intent *wi, u32 extent)
 {
@@ -54,10 +62,10 @@ static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 
 }
 
 /*
- * Counts a block as lost, after each holder in service that has the region has failed. Without
- * @sure, a large part of a disk may only be away, so these holders must stay. Sleeps.
+ * Counts a block as lost, after each holder in service that has the region has failed. @failed
+ * says what these have there. Sleeps.
  */
-bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, bool sure)
+bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, enum dst_disk_kept failed)
 {
 	u32 region = dstb_write_intent_region(wi, address), extent = dstb_region_extent(wi, region);
 	u64 block = BIT_ULL(wi->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
@@ -71,8 +79,8 @@ bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, bool sure)
 	for (; sector_holders.nr < entry.nr; sector_holders.nr++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[sector_holders.nr])];
 		kept = kept_at_loss(wi->set, entry.slots[sector_holders.nr], region);
-		if (kept == DST_DISK_KEPT_UNREADABLE && !sure)
-			kept = DST_DISK_KEPT_CURRENT;
+		if (kept == DST_DISK_KEPT_UNREADABLE)
+			kept = failed;
 		sector_holders.all[sector_holders.nr] =
 			dstb_sector_holder(dstb_node_id(node), kept);
 	}

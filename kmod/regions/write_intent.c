@@ -591,10 +591,11 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->unclean = dstb_bitmap_alloc(wi->nr_regions);
 	wi->seen = dstb_bitmap_alloc(wi->nr_regions);
 	wi->unchecked = dstb_bitmap_alloc(wi->nr_regions);
+	wi->stale = dstb_bitmap_alloc(wi->nr_regions);
 	wi->idle = dstb_bitmap_alloc(wi->nr_regions);
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
 	wi->slots = vcalloc(wi->nr_slots, sizeof(*wi->slots));
-	if (!wi->bits || !wi->unclean || !wi->seen || !wi->unchecked || !wi->idle ||
+	if (!wi->bits || !wi->unclean || !wi->seen || !wi->unchecked || !wi->stale || !wi->idle ||
 	    !wi->buckets || !wi->slots || dstb_stripes_alloc(&wi->stripes, &wi->set->map.geo))
 		return -ENOMEM;
 	for (i = 0; i < BIT(wi->hash_bits); i++)
@@ -664,6 +665,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	kvfree(wi->buckets);
 	vfree(wi->idle);
 	dstb_stripes_free(&wi->stripes);
+	vfree(wi->stale);
 	vfree(wi->unchecked);
 	vfree(wi->seen);
 	vfree(wi->unclean);

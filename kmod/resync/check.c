@@ -2,7 +2,7 @@
 /*
  * With parity, the worker scrubs some regions by itself:
  *
- * - A read has met shards that differ.
+ * - A read has met shards that differ, or one that fails its sum.
  * - A row is mismatched, and a node is in sync again. Its shard may show which one is wrong.
  * - The region was being written in a crash, or when a node left. A disk may have lost its last
  *   writes unnoticed. Its shards would then fit no others, and a rebuild would return garbage.
@@ -59,10 +59,31 @@ static void end_region(struct dstb_copy *copy)
 	kfree(container_of(copy, struct dstb_scrub_copy, copy));
 }
 
+/* The holders get all sums of a stale region again, also those that were right in the cache. */
+static int check_run(struct dstb_copier *copier)
+{
+	struct dstb_write_intent *wi = copier->sync->wi;
+	u32 shard;
+
+	for (shard = 0; test_bit(copier->nr, wi->stale) && shard < wi->set->map.geo.copies; shard++)
+		dstb_sums_touch(wi->sums, copier->address, shard, copier->place.nr_sectors);
+	return dstb_check_rows(copier);
+}
+
+static void complete_region(struct dstb_copy *copy)
+{
+	struct dstb_write_intent *wi = copy->sync->wi;
+
+	guard(spinlock_irq)(&wi->set->lock);
+	if (!test_bit(copy->nr, wi->unchecked))
+		clear_bit_unlock(copy->nr, wi->stale);
+}
+
 static const struct dstb_copy_kind check_kind = {
 	.pace = DSTB_COPY_LIMITED,
 	.needs_two = true,
-	.run = dstb_check_rows,
+	.run = check_run,
+	.complete = complete_region,
 	.end = end_region,
 };
 

@@ -196,6 +196,9 @@ struct dstb_copier *dstb_copier_get(struct dstb_sync *sync)
 	spin_unlock_irq(&sync->lock);
 	copier->extent = DSTB_NO_EXTENT;
 	copier->locked = NULL;
+	copier->has_extent = false;
+	copier->mended = 0;
+	copier->met_damage = false;
 	return copier;
 }
 

@@ -72,8 +72,9 @@ static u32 next_run(const struct dstb_copy *copy, u64 *address, u64 end)
 	bool skip = false;
 
 	for (;; *address += len) {
-		len = copy->kind->needs_two ? dstb_next_to_compare(map, address, end, most) :
-					      dstb_map_next_written(map, address, end, most);
+		len = copy->kind->needs_two && !copy->sync->wi->sums->on ?
+		      dstb_next_to_compare(map, address, end, most) :
+		      dstb_map_next_written(map, address, end, most);
 		len = min_t(u32, len, DSTB_META_IO_SECTORS - (u32)*address % DSTB_META_IO_SECTORS);
 		if (len && copy->kind->skips_lost)
 			len = dstb_lost_measure(&copy->sync->wi->lost, *address, len, &skip);

@@ -56,6 +56,12 @@ static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf
 	return dstb_sync_read(d->copier, &d->place->legs[leg], at, len, buf);
 }
 
+/* What a repair has written is compared with its source, and may have no sum yet. */
+static int read_again(const struct damage *d, u32 at, u32 len, void *buf)
+{
+	return dstb_sync_read_raw(d->copier, &d->place->legs[d->leg], at, len, buf);
+}
+
 static bool may_differ(const struct dstb_sync *sync, u64 sector)
 {
 	return test_bit(dstb_write_intent_region(sync->wi, sector), sync->wi->unclean);
@@ -111,9 +117,9 @@ static int read_back(const struct damage *d, u32 at, u32 len, const void *buf)
 	int err = 0;
 
 	for (i = 0; i < len && !err; i += step) {
-		err = read_part(d, d->leg, at + i, step, again);
+		err = read_again(d, at + i, step, again);
 		if (err == -EIO)
-			err = read_part(d, d->leg, at + i, step, again);
+			err = read_again(d, at + i, step, again);
 		if (!err && memcmp(buf + (i << SECTOR_SHIFT), again, step << SECTOR_SHIFT))
 			err = -EIO;
 	}
@@ -131,6 +137,8 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	    !dstb_sync_note_suspect(d->sync, dstb_region_extent(d->sync->wi, d->nr),
 				    DST_DISK_EXTENT_MAYBE_WRONG))
 		return -EAGAIN;
+	if (d->copier->rows)
+		dstb_sums_set(d->sync->wi->sums, d->sector + at, leg->shard, len, buf);
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
@@ -146,6 +154,11 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 		return -EAGAIN;
 	}
 	d->repaired += len;
+	if (d->copier->met_damage) {
+		d->copier->met_damage = false;
+		d->copier->mended += len;
+		atomic64_add(len, &node->sums.repaired);
+	}
 	return 0;
 }
 
@@ -239,10 +252,13 @@ static int assemble_part(const struct damage *d, u32 at, u32 len, void *buf, boo
 {
 	int err = -EIO;
 
-	if (other || d->copier->rows ||
+	if (other || d->copier->rows || d->sync->wi->sums->on ||
 	    node_of(d, d->leg)->ep->disk.lim.physical_block_size >= DSTB_PART << SECTOR_SHIFT)
 		err = read_other(d, at, len, buf);
-	return err == -EIO ? read_blocks(d, at, len, buf) : err;
+	if (err != -EIO)
+		return err;
+	err = read_blocks(d, at, len, buf);
+	return err || len < DSTB_PART ? err : dstb_run_check_assembled(d->copier, at, buf);
 }
 
 /* Returns the sectors that a repair of the part @at writes together: its chunk, if it can. */
@@ -272,6 +288,9 @@ static int get_part(const struct damage *d, u32 at, u32 len, void *buf, bool *ot
 		return err;
 	err = assemble_part(d, at, len, buf, *other);
 	*other = !d->repair;
+	/* Its sum has just shown that it is lost. */
+	if (has_lost(d, at, len))
+		return read_blocks(d, at, len, buf);
 	return err ?: d->repair && !ends_beyond(d, at, block_sectors(d));
 }
 
@@ -362,6 +381,13 @@ int dstb_run_read_only(struct dstb_copier *copier, u32 leg, void *buf)
 			memset(buf, 0, len << SECTOR_SHIFT);
 		else
 			err = dstb_sync_read(copier, &copier->place.legs[leg], at, len, buf);
+		/* Its sums may just have shown that some of it is lost. */
+		if (err == -EIO && !copier->rows &&
+		    (dstb_lost_run(copier->sync->wi, copier->address + at, 0, len, &is_lost) < len ||
+		     is_lost)) {
+			err = 0;
+			len = 0;
+		}
 	}
 	return err;
 }
@@ -428,7 +454,8 @@ struct search {
 
 static int read_control(const struct search *s)
 {
-	return dstb_sync_read(s->d.copier, &s->control, 0, block_sectors(&s->d), s->d.copier->part);
+	return dstb_sync_read_raw(s->d.copier, &s->control, 0, block_sectors(&s->d),
+				  s->d.copier->part);
 }
 
 static bool time_is_up(const struct search *s)
@@ -476,9 +503,14 @@ static int try_block(struct search *s, u32 at)
 		if (err)
 			return err;
 	}
+	/* Without a readable block nearby, a large part of a disk may only be away. */
 	if (!dstb_sync_is_valid(s->d.copier) ||
-	    !dstb_suspect_add_lost(s->d.sync->wi, s->d.sector + at, s->nearby))
+	    !dstb_suspect_add_lost(s->d.sync->wi, s->d.sector + at,
+				   s->nearby ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT))
 		return -EAGAIN;
+	/* An old sum must not keep a holder from restoring it. */
+	if (test_bit(s->d.nr, s->d.sync->wi->stale))
+		dstb_sums_forget(s->d.sync->wi->sums, s->d.sector + at, 0);
 	bitmap_set(s->lost, at, block_sectors(&s->d));
 	return 0;
 }

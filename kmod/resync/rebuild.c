@@ -20,6 +20,7 @@ struct dstb_rows *dstb_run_rows(struct dstb_copier *copier, u32 at, u32 nr_secto
 	s->nr = 0;
 	s->prefer = 0;
 	s->repairs = false;
+	s->accepts = false;
 	scoped_guard(spinlock_irq, &sync->lock)
 		s->blamed = dstb_scrub_is_wanted(sync) ? sync->scrub.order.wrong : uuid_null;
 	dstb_rows_add(s, first, DIV_ROUND_UP_ULL(address + nr_sectors - first, DST_DISK_ROW),
@@ -312,6 +313,8 @@ int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_row *row, u
 	struct dstb_node *node = dstb_run_node(copier, leg);
 	int err;
 
+	dstb_sums_set(copier->sync->wi->sums, row->address, to->shard, nr * DST_DISK_ROW,
+		      dstb_row_data(copier->rows, row, to->shard));
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, to->sector + row->address - copier->address,
 			       nr * DST_DISK_ROW,
 			       dstb_row_data(copier->rows, row, to->shard));

@@ -3,6 +3,7 @@
  * Restores lost sectors from a copy that has their data and can read it now: one that could not
  * read it before, or one that was away and has missed nothing in their region. A copy that has
  * missed writes there may have an old version. It counts only if a repair names it as its source.
+ * If the sectors have a sum, any copy counts that matches it, and else only such a source.
  *
  * The other copies get the data as from a write request.
  */
@@ -68,27 +69,55 @@ static bool try_holder(struct dstb_copier *copier, const struct dstb_leg_addr *l
 
 	if (!may_try(node, began, all))
 		return false;
-	if (!dstb_sync_read(copier, leg, 0, nr_sectors, copier->from))
+	if (!dstb_sync_read_raw(copier, leg, 0, nr_sectors, copier->from))
 		return true;
 	note_failure(node, began, all);
 	return false;
 }
 
-/* Reads the first copy that has the data and is readable. Returns its leg, or -1. */
-static int read_holder(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
-		       bool all)
+/* Returns the first leg that matches the @sum of the run, whatever it has missed; or -1. */
+static int read_matching(struct dstb_copier *copier, u32 sum, bool all)
 {
-	const struct dstb_leg_addr *leg;
 	u32 i;
 
-	for (i = 0; i < place->nr_legs; i++) {
-		leg = &place->legs[i];
-		if (has_data(copier->sync, copier->sync->set->nodes[leg->node], sector,
-			     place->nr_sectors) &&
-		    try_holder(copier, leg, place->nr_sectors, all))
+	for (i = 0; copier->place.nr_sectors == DSTB_PART && i < copier->place.nr_legs; i++)
+		if (dstb_node_is_ready(dstb_run_node(copier, i)) &&
+		    try_holder(copier, &copier->place.legs[i], DSTB_PART, all) &&
+		    dstb_sum_of(copier->from) == sum)
 			return i;
-	}
 	return -1;
+}
+
+/* Reads the first copy that has the data and is readable. Returns its leg, or -1. */
+static int read_holder(struct dstb_copier *copier, u32 sum, bool all)
+{
+	const struct dstb_placement *place = &copier->place;
+	int leg = sum ? read_matching(copier, sum, all) : -1;
+	struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; leg < 0 && i < place->nr_legs; i++) {
+		node = dstb_run_node(copier, i);
+		if ((!sum || is_named(copier->sync, node)) &&
+		    has_data(copier->sync, node, copier->address, place->nr_sectors) &&
+		    try_holder(copier, &place->legs[i], place->nr_sectors, all))
+			leg = i;
+	}
+	return leg;
+}
+
+/* Gives a page that the operator accepts its sum. The next record must not come before that. */
+static bool accept(struct dstb_copier *copier, u32 sum)
+{
+	struct dstb_sums *sums = copier->sync->wi->sums;
+
+	if (sum && copier->place.nr_sectors != DSTB_PART)
+		dstb_sums_forget(sums, copier->address, 0);
+	else if (sum && sum != dstb_sum_of(copier->from))
+		dstb_sums_set(sums, copier->address, 0, DSTB_PART, copier->from);
+	else if (!sum || dstb_sums_are_stored(sums, copier->address, DSTB_PART))
+		return true;
+	return dstb_sums_store(sums);
 }
 
 /* Gets a bit for each leg that gets writes. Returns false if a write would wait for one of them. */
@@ -119,12 +148,14 @@ static int restore_run(struct dstb_copier *copier)
 	bool all = container_of(copier->copy, struct restoration, copy)->all;
 	const struct dstb_placement *place = &copier->place;
 	struct dstb_sync *sync = copier->sync;
-	u32 nr = copier->nr, legs, i;
+	u32 nr = copier->nr, legs, sum, i;
 	u64 sector = copier->address;
 	int from;
 
 	dstb_sync_begin(copier);
-	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector, all);
+	if (test_bit(nr, sync->wi->unclean) || dstb_run_sum(copier, sector, &sum))
+		return -EAGAIN;
+	from = read_holder(copier, sum, all);
 	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
 		return -EAGAIN;
 	if (dstb_mismatch_has(sync->wi, sector, place->nr_sectors) &&
@@ -135,7 +166,7 @@ static int restore_run(struct dstb_copier *copier)
 		if (i != from && legs & BIT(i) &&
 		    dstb_run_write(copier, place->legs[i], copier->from, DSTB_WRITE_RESTORE))
 			return -EAGAIN;
-	if (!dstb_sync_is_valid(copier))
+	if (!accept(copier, sum) || !dstb_sync_is_valid(copier))
 		return -EAGAIN;
 	sync->restored += dstb_lost_written(&sync->wi->lost, sector, place->nr_sectors);
 	return 0;

@@ -79,6 +79,20 @@ static int write_leg(struct dstb_copier *copier, struct region *region, u32 leg)
 	return region->unclean ? -EAGAIN : 0;
 }
 
+/* Returns true if all holders of a run have the data of the @source now. */
+static bool are_all_equal(struct dstb_copier *copier, const struct region *region, u32 source)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < copier->place.nr_legs; i++) {
+		node = dstb_run_node(copier, i);
+		if (i != source && (!gets_region(node, region) || test_bit(node->index, region->missed)))
+			return false;
+	}
+	return dstb_sync_is_valid(copier);
+}
+
 static int resync_run(struct dstb_copier *copier)
 {
 	struct region *region = to_region(copier->copy);
@@ -94,6 +108,11 @@ static int resync_run(struct dstb_copier *copier)
 	for (i = 0; i < copier->place.nr_legs && !err; i++)
 		if (i != from)
 			err = write_leg(copier, region, i);
+	if (err || copier->rows)
+		return err;
+	err = dstb_sums_hand_on(copier->sync->wi->sums, copier->address, copier->place.nr_sectors);
+	if (!err && are_all_equal(copier, region, from))
+		dstb_run_fill_sums(copier, NULL);
 	return err;
 }
 
@@ -102,8 +121,12 @@ static u32 cut_run(const struct dstb_copy *copy, u64 address, u32 nr_sectors, bo
 {
 	struct dstb_extent entry;
 
-	if (!copy->sync->path->parity)
+	/* A single holder is read only for its sums. */
+	if (!copy->sync->path->parity) {
+		*skip = !container_of_const(copy, struct region, copy)->unclean &&
+			!dstb_sync_next_run(copy->sync, &address, address + 1);
 		return nr_sectors;
+	}
 	nr_sectors = min(nr_sectors, dstb_stripes_alike(copy->sync->wi, address));
 	*skip = !dstb_rebuild_holders(copy, address, &entry);
 	return nr_sectors;
@@ -188,6 +211,7 @@ static void complete_region(struct dstb_copy *copy)
 		/* From now on reads must not change, and the outdated copies may differ. */
 		for (i = 0; i < sync->set->nr_data; i++)
 			dstb_core_skip(sync->set->core, i);
+		clear_bit_unlock(nr, sync->wi->stale);
 		clear_bit(nr, sync->wi->unclean);
 	}
 	spin_unlock_irq(&sync->set->lock);
@@ -333,14 +357,19 @@ static void finish_nodes(struct dstb_sync *sync)
 	WRITE_ONCE(sync->resync.node_complete, false);
 	if (sync->resync.checkpoint) {
 		sync->resync.checkpoint = 0;
+		dstb_sums_store(sync->wi->sums);
 		dstb_stripes_checkpoint(sync->wi);
 	}
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (dstb_node_takes_resync(node) &&
-		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) &&
-		    dstb_write_intent_flush_node(sync->wi, node)) {
+		if (!dstb_node_takes_resync(node) ||
+		    !bitmap_empty(node->sync.lacks, sync->wi->nr_regions))
+			continue;
+		/* What this fails to store keeps its bits. */
+		if (!dstb_node_is_whole(node))
+			dstb_sums_store(sync->wi->sums);
+		if (dstb_write_intent_flush_node(sync->wi, node)) {
 			sync->ops->synced(node);
 			dstb_check_mismatched(sync);
 			/* It may be able to repair what no other copy could. */

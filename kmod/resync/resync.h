@@ -131,6 +131,9 @@ struct dstb_baseline {
  * @extent:	its I/O is urgent while this extent is locked exclusively; always with
  *		DSTB_NO_EXTENT
  * @locked:	and while writes wait for this region; or NULL
+ * @has_extent:	it has locked its extent exclusively, so no write can reach its run
+ * @mended:	sectors that failed their sums, and were repaired while it read its run
+ * @met_damage:	with parity: a shard has failed its sum, and is not repaired yet
  * @bulk:	the owner of its I/O
  * @baseline:	for dstb_sync_is_valid()
  * @from:	a run of the source
@@ -151,6 +154,9 @@ struct dstb_copier {
 	struct dstb_placement place;
 	u32 extent;
 	const struct dstb_region *locked;
+	bool has_extent;
+	u32 mended;
+	bool met_damage;
 	struct dstb_bulk bulk;
 	struct dstb_baseline baseline;
 	void *from;
@@ -170,7 +176,7 @@ enum dstb_copy_pace {
 /**
  * struct dstb_copy_kind - what a copy does
  * @pace:	of its runs
- * @needs_two:	it leaves out extents with a single holder
+ * @needs_two:	without checksums, it leaves out extents with a single holder
  * @skips_lost:	no run has lost sectors
  * @cut:	may be NULL. Returns how much of the next run belongs together; may set @skip for it
  * @run:	does one run, in a copier. The first error ends the copy
@@ -275,6 +281,14 @@ struct dstb_scrub_copy {
 	bool repair_stopped;		/* such data has kept a repair from the rest of a run */
 };
 
+/* Where the summing pass is: summing.c. */
+struct dstb_summing {
+	bool runs;			/* the rest is valid */
+	u32 next;			/* the first region that it has not begun */
+	u32 failed;			/* the first one that it must repeat, or U32_MAX */
+	unsigned long due;		/* jiffies of the next checkpoint */
+};
+
 /* The worker of a volume. Only resync/ and moves/ use the members. */
 struct dstb_sync {
 	struct dstb_node_set *set;
@@ -298,6 +312,8 @@ struct dstb_sync {
 	struct mutex suspect_lock;	/* one copier at a time changes DSTB_SUSPECT_FLAGS */
 	struct dstb_resync resync;
 	struct dstb_scrub scrub;
+	struct dstb_summing summing;
+	u32 audits;			/* counts the scrubs and the parts of summing passes */
 	u64 next_lost;			/* this round has tried the lost sectors before it */
 	u32 next_check;			/* check.c goes on at this region */
 	bool check_failed;		/* it has postponed a region since it last began */
@@ -362,8 +378,8 @@ static inline bool dstb_scrub_is_wanted(const struct dstb_sync *sync)
 /* run.c */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr);
 bool dstb_copy_fills(const struct dstb_copy *copy, const struct dstb_node *node);
-int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
-		   u32 nr_sectors, void *buf);
+int dstb_sync_read_raw(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
+		       u32 nr_sectors, void *buf);
 int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *buf,
 		   enum dstb_run_write how);
 void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline);
@@ -443,12 +459,26 @@ extern const struct dstb_job dstb_restore_lost_job;
 void dstb_restore_lost_report(struct dstb_sync *sync);
 bool dstb_restore_lost_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
 
+/* summing.c */
+extern const struct dstb_job dstb_summing_job;
+
+/* sums.c */
+int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
+		   u32 nr_sectors, void *buf);
+int dstb_run_sum(struct dstb_copier *copier, u64 address, u32 *sum);
+int dstb_run_check_assembled(struct dstb_copier *copier, u32 at, const void *data);
+bool dstb_run_is_disputed(const struct dstb_copier *copier, u64 address);
+void dstb_run_fill_sums(struct dstb_copier *copier, const u8 *votes);
+void dstb_run_note_shard(struct dstb_copier *copier, u32 shard, u32 at, u32 nr_sectors,
+			 const void *data);
+void dstb_run_audit(struct dstb_copier *copier);
+
 /* syndrome.c */
 int dstb_scrub_rows(struct dstb_copier *copier);
 int dstb_check_rows(struct dstb_copier *copier);
 
 /* vote.c */
-int dstb_scrub_run(struct dstb_copier *copier);
+int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_scrub_order *order);
 
 /* scrub.c */
 extern const struct dstb_job dstb_scrub_job;

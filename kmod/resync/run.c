@@ -31,11 +31,11 @@ bool dstb_copy_fills(const struct dstb_copy *copy, const struct dstb_node *node)
 }
 
 /*
- * Reads a copy, @at sectors into @leg. Returns -EIO for an error of the disk, or -EAGAIN if the
- * node can't be reached now.
+ * Reads a copy, @at sectors into @leg, and verifies nothing. Returns -EIO for an error of the disk,
+ * or -EAGAIN if the node can't be reached now.
  */
-int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
-		   u32 nr_sectors, void *buf)
+int dstb_sync_read_raw(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
+		       u32 nr_sectors, void *buf)
 {
 	struct dstb_meta_io mio = {
 		.node = copier->sync->set->nodes[leg->node],
@@ -113,15 +113,19 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	int err = 0;
 	bool keeps;
 
-	if (how == DSTB_WRITE_RESTORE || how == DSTB_WRITE_FILL)
+	if (how == DSTB_WRITE_RESTORE || how == DSTB_WRITE_FILL) {
+		dstb_run_note_shard(copier, to.shard, 0, nr_sectors, buf);
 		return write_sparse(copier, &mio, &to, nr_sectors, buf);
+	}
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
 		len = dstb_lost_run(wi, sector + at, to.shard, nr_sectors - at, &keeps);
 		if (!keeps && how == DSTB_WRITE_RESYNC)
 			len = dstb_mismatch_run(wi, wi->set->nodes[to.node], sector + at, len,
 						&keeps);
-		if (!keeps)
-			err = write_sparse(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
+		if (keeps)
+			continue;
+		dstb_run_note_shard(copier, to.shard, at, len, buf + (at << SECTOR_SHIFT));
+		err = write_sparse(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
 	}
 	return err;
 }

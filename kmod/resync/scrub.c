@@ -81,7 +81,15 @@ static int begin_region(struct dstb_copy *copy)
 
 static int scrub_run(struct dstb_copier *copier)
 {
-	return copier->rows ? dstb_scrub_rows(copier) : dstb_scrub_run(copier);
+	struct dstb_scrub_copy *region = container_of(copier->copy, struct dstb_scrub_copy, copy);
+	struct dstb_sync *sync = copier->sync;
+	int err;
+
+	dstb_run_audit(copier);
+	err = copier->rows ? dstb_scrub_rows(copier) : dstb_scrub_run(copier, &sync->scrub.order);
+	guard(spinlock_irq)(&sync->lock);
+	region->corrected += copier->mended;
+	return err;
 }
 
 static const struct dstb_copy_kind scrub_kind = {
@@ -156,6 +164,7 @@ static void take_order(struct dstb_sync *sync)
 		return;
 	dstb_copies_finish(sync);
 	memset(&sync->scrub, 0, sizeof(sync->scrub));
+	WRITE_ONCE(sync->audits, sync->audits + 1);
 	INIT_KFIFO(sync->scrub.again);
 	INIT_KFIFO(sync->scrub.to_bisect);
 	guard(spinlock_irq)(&sync->lock);

@@ -56,6 +56,8 @@ static int blame(struct findings *f, const struct dstb_row *row, u32 leg, u32 nr
 	if (dstb_rebuild_write(f->copier, row, 1, leg))
 		return -EAGAIN;
 	f->corrected += nr;
+	if (row->unsure & BIT(shard))
+		atomic64_add(nr, &node->sums.repaired);
 	pr_warn_ratelimited("volume %s: scrub: %u sectors of the %s sector %llu were wrong on node %u\n",
 			    sync->set->client.name, nr,
 			    shard < geo->data ? "block at" : "parity for",
@@ -73,6 +75,20 @@ static bool has_sector_holder(const struct findings *f, const struct dstb_row *r
 		if (dstb_row_is_kept(f->copier->sync->wi, f->h.nodes[i], row->address))
 			return true;
 	return false;
+}
+
+/* Sums the shards of a row that agree: those that may be newer, and those without a sum (C20). */
+static void sum_row(const struct findings *f, const struct dstb_row *row)
+{
+	const struct dstb_rows *s = f->copier->rows;
+	u32 read = dstb_extent_shards(s->word.geo, &f->h.entry, row->done), shards = row->unsure;
+
+	if (dstb_row_error(s, row) || row->agreement != DSTB_SHARDS_COMPARED)
+		return;
+	if (read == dstb_all_shards(s->word.geo) && !dstb_run_is_disputed(f->copier, row->address))
+		shards = read & ~row->verified;
+	atomic64_add(hweight16(row->unsure) * DST_DISK_ROW, &s->path->wi->sums->resummed);
+	dstb_row_sum(s, row, shards);
 }
 
 static int assess(struct findings *f, const struct dstb_row *row)
@@ -94,6 +110,8 @@ static int assess(struct findings *f, const struct dstb_row *row)
 	for_each_set_bit(leg, &read, entry->nr)
 		if (!err && row->wrong[entry->shards[leg]])
 			err = blame(f, row, leg, row->wrong[entry->shards[leg]]);
+	if (!err && dstb_sync_is_valid(f->copier))
+		sum_row(f, row);
 	if (dstb_extent_copies(s->word.geo, entry, read) > 1)
 		__set_bit(row - s->all, f->compared);
 	if (f->mismatched != before)
@@ -112,6 +130,7 @@ static int scrub_with(struct findings *f, u32 holders)
 	s = dstb_run_rows(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
 	s->prefer = holders;
 	s->repairs = true;
+	s->accepts = f->order && f->order->repair && f->order->accept;
 	dstb_for_each_row(s)
 		row->agreement = DSTB_SHARDS_COMPARED;
 	err = dstb_run_read_rows(copier) == -EAGAIN ? -EAGAIN : 0;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Compares the copies of one run for a scrub. If they differ, it decides for each sector which data
- * is right: that of the copy that the operator has named, or else that of more than half of the
- * copies. Without such a majority the sector is only reported.
+ * Compares the copies of one run for a scrub. Reading them mends the blocks that have sums. If the
+ * others differ, it decides for each sector which data is right: that of the copy that the operator
+ * has named, or else that of more than half of the copies. Without such a majority the sector is
+ * only reported.
  *
  * A majority can be wrong: a resync or a repair may have copied wrong data before any scrub saw
  * it. So only the operator orders that a copy is overwritten.
@@ -21,6 +22,7 @@ struct run {
 	struct dstb_sync *sync;
 	struct dstb_copier *copier;
 	struct dstb_scrub_copy *region;
+	const struct dstb_scrub_order *order; /* NULL in the summing pass */
 	const struct dstb_placement *place;
 	u64 sector;		/* in the volume */
 	u32 nr;			/* its region */
@@ -115,13 +117,18 @@ static int count_votes(const struct run *run)
 	return 0;
 }
 
+static bool is_named(const struct run *run, u32 leg)
+{
+	return run->order && uuid_equal(&node_of(run, leg)->disk.uuid, &run->order->source);
+}
+
 /* Returns the leg that the operator has named, or -1. */
 static int named_source(const struct run *run)
 {
 	u32 leg;
 
 	for_each_copy(leg, run)
-		if (uuid_equal(&node_of(run, leg)->disk.uuid, &run->sync->scrub.order.source))
+		if (is_named(run, leg))
 			return leg;
 	return -1;
 }
@@ -238,12 +245,11 @@ static u32 votes_needed(const struct run *run)
 
 static int resolve(const struct run *run)
 {
-	struct dstb_sync *sync = run->sync;
 	int source = named_source(run), err;
 	u32 quorum = source < 0 ? votes_needed(run) : 1, leg;
 	/* If the named copy is missing, the others must not decide in its place. */
-	bool repair = sync->scrub.order.repair &&
-		      (source >= 0 || uuid_is_null(&sync->scrub.order.source));
+	bool repair = run->order && run->order->repair &&
+		      (source >= 0 || uuid_is_null(&run->order->source));
 
 	for_each_copy(leg, run)
 		repair &= !dstb_run_splits_chunk(run->copier, leg);
@@ -252,9 +258,12 @@ static int resolve(const struct run *run)
 	for_each_copy(leg, run)
 		err = err ?: assess_copy(run, leg, quorum, repair);
 	err = err ?: note_mismatches(run, quorum, repair);
-	if (!err)
-		count_differences(run, quorum, repair);
-	return err;
+	if (err)
+		return err;
+	count_differences(run, quorum, repair);
+	if (dstb_sync_is_valid(run->copier))
+		dstb_run_fill_sums(run->copier, run->copier->votes);
+	return 0;
 }
 
 /* A read of an asynchronous copy waits for its backlog, and writes to the region wait with it. */
@@ -264,14 +273,14 @@ static bool can_compare(struct dstb_node *node, u32 nr)
 	       (dstb_node_is_async_copy(node) && dstb_backlog_lag_ms(node) <= MAX_LAG_MS);
 }
 
-/* Scrubs a run of a struct dstb_scrub_copy. Returns -EAGAIN to try again later. */
-int dstb_scrub_run(struct dstb_copier *copier)
+/* Scrubs a run of a struct dstb_scrub_copy. @order may be NULL. Returns -EAGAIN to try later. */
+int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_scrub_order *order)
 {
 	const struct dstb_placement *place = &copier->place;
 	struct dstb_sync *sync = copier->sync;
 	struct run run = {
 		.sync = sync, .copier = copier, .place = place, .sector = copier->address,
-		.nr = copier->nr,
+		.nr = copier->nr, .order = order,
 		.region = container_of(copier->copy, struct dstb_scrub_copy, copy),
 	};
 	unsigned long all = 0;
@@ -282,7 +291,7 @@ int dstb_scrub_run(struct dstb_copier *copier)
 	for (leg = 0; leg < place->nr_legs; leg++)
 		if (can_compare(node_of(&run, leg), run.nr))
 			all |= BIT(leg);
-		else if (uuid_equal(&node_of(&run, leg)->disk.uuid, &sync->scrub.order.source))
+		else if (is_named(&run, leg))
 			WRITE_ONCE(sync->scrub.source_missed, true);
 	run.legs = all;
 	run.current_legs = all;
@@ -292,10 +301,13 @@ int dstb_scrub_run(struct dstb_copier *copier)
 		run.legs = all;
 		err = compare(&run, true);
 	}
-	if (err > 0)
+	if (err > 0) {
 		err = resolve(&run);
-	else if (!err && hweight_long(run.legs) == place->nr_legs)
+	} else if (!err && hweight_long(run.legs) == place->nr_legs) {
 		dstb_mismatch_end(sync->wi, run.sector, place->nr_sectors);
+		if (dstb_sync_is_valid(copier))
+			dstb_run_fill_sums(copier, NULL);
+	}
 	guard(spinlock_irq)(&sync->lock);
 	run.region->missed |= hweight_long(run.legs) < place->nr_legs;
 	run.region->unreadable |= err == -EIO;

@@ -106,7 +106,7 @@ static bool run_jobs(struct dstb_sync *sync)
 	struct entry entries[] = {
 		{ &dstb_repair_job }, { &dstb_verify_job }, { sync->mover->recheck },
 		{ &dstb_restore_lost_job }, { &dstb_resync_job }, { sync->mover->move },
-		{ &dstb_check_job }, { &dstb_scrub_job }, {}
+		{ &dstb_check_job }, { &dstb_scrub_job }, { &dstb_summing_job }, {}
 	};
 	struct schedule s = { .sync = sync, .entries = entries };
 	struct entry *next;
@@ -249,6 +249,7 @@ void dstb_resync_resume(struct dstb_sync *sync)
 	if (--sync->pauses)
 		return;
 	dstb_resync_forget_policy(sync);
+	sync->summing.runs = false; /* a command may have set the pass back */
 	restart_worker(sync);
 }
 

@@ -563,6 +563,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	      dstb_check_succession(as, cfg, errmsg) ?: start_core(as, cfg, errmsg);
 	if (err)
 		return err;
+	vol->members.super->sums.rescued |= as->election.needs_rescue;
 	if (as->election.needs_rescue)
 		report_old_copy(as, errmsg);
 	err = dstb_volume_check_links(vol, errmsg);
@@ -611,6 +612,9 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	if (node->config.witness ||
 	    !(dstb_node_in_sync(node) || (dstb_node_is_last_holder(node) && dstb_node_is_up(node))))
 		return 0;
+	if (wi->sums->on && !wi->sums->state.rescued &&
+	    !(node->set->core->record.flags & DST_DISK_CLEAN))
+		rcu_assign_pointer(node->sums.recent, dstb_node_read_recent(node));
 	err = dstb_bitmap_load(wi, node) ?:
 	      dstb_stripes_load(&wi->stripes, node, node->set->core, wi->bits, false);
 	if (err)
@@ -634,6 +638,9 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
 		bitmap_copy(vol->path.parity ? wi->unchecked : wi->unclean, wi->bits,
 			    wi->nr_regions);
+	if (vol->sums.on &&
+	    (vol->sums.state.rescued || !(vol->set.core->record.flags & DST_DISK_CLEAN)))
+		dstb_stale_after_crash(wi);
 	return err;
 }
 
@@ -651,6 +658,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) &&
 		    node->ep->disk.volatile_cache && !dstb_has_parity(&vol->set.map.geo))
 			dstb_endpoint_note_cached(node->ep);
+		node->sums.was_skipped = !dstb_node_is_up(node) || !dstb_node_in_sync(node);
 		if (!node->disk.super_seq)
 			dstb_events_post(&node->events, DSTB_ON_LOST,
 					 dstb_endpoint_has_location(node->ep) ?

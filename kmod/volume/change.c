@@ -6,8 +6,8 @@
  *
  * - Other settings take effect in any state: settings.c.
  * - All else needs a quorum, and is made and committed on the meta_wq.
- * - Another map (relayout.c) or table of nodes (table.c) also needs a freeze. Requests then wait
- *   until a quorum has the new record.
+ * - Another map (relayout.c) or table of nodes (table.c) also needs a freeze, and so does turning
+ *   checksums on or off. Requests then wait until a quorum has the new record.
  *
  * All that can fail comes before the switch. So a change is made as a whole, or not at all.
  */
@@ -28,10 +28,16 @@ static bool changes_table(const struct dstb_change *c)
 	return c->joins || c->leaves;
 }
 
+static bool turns_sums(const struct dstb_change *c)
+{
+	return c->no_sums != c->vol->sums.state.off;
+}
+
 static bool needs_quorum(const struct dstb_change *c)
 {
 	return renames(c) || c->failover_ms != c->vol->set.client.failover_ms || c->witness ||
-	       c->format != c->vol->members.super->format || c->draft || changes_table(c);
+	       c->format != c->vol->members.super->format || c->draft || changes_table(c) ||
+	       turns_sums(c);
 }
 
 static int report_busy(struct dstb_errmsg *errmsg, int err, const char *what)
@@ -72,7 +78,7 @@ void dstb_change_begin(struct dstb_change *c, struct dstb_volume *vol, struct ds
 	lockdep_assert_held(&vol->control_lock);
 	*c = (struct dstb_change) {
 		.vol = vol, .effect = effect, .errmsg = errmsg,
-		.format = vol->members.super->format,
+		.format = vol->members.super->format, .no_sums = vol->sums.state.off,
 		.failover_ms = vol->set.client.failover_ms, .settings = vol->set.settings,
 	};
 	strscpy(c->name, vol->set.client.name);
@@ -125,6 +131,9 @@ int dstb_change_check(const struct dstb_change *c)
 	if (!err && c->failover_ms != vol->set.client.failover_ms)
 		err = dstb_failover_check(vol, c->failover_ms, vol->members.super->shared,
 					  c->errmsg);
+	if (!err && turns_sums(c) && !dstb_super_has_room_for_sums(vol->members.super))
+		err = dstb_error(c->errmsg, -ENOSPC,
+				 "a later release has filled the superblock. Use that release for this change");
 	if (!err && changes_table(c))
 		err = dstb_table_check(c);
 	return err;
@@ -190,6 +199,8 @@ static int apply_change(struct dstb_change *c)
 		return err;
 	strscpy(super->name, c->name);
 	WRITE_ONCE(super->format, c->format);
+	if (turns_sums(c))
+		dstb_sums_turn(&c->vol->sums, c->no_sums);
 	super->failover_ms = c->failover_ms;
 	WRITE_ONCE(c->vol->set.client.failover_ms, c->failover_ms);
 	if (c->witness) {
@@ -240,7 +251,7 @@ static void report_rename(struct dstb_volume *vol, const char *old)
 
 static int store(struct dstb_change *c)
 {
-	bool freeze = c->map || changes_table(c);
+	bool freeze = c->map || changes_table(c) || turns_sums(c);
 	int err = c->map ? dstb_relayout_alloc(c) : 0;
 	struct call call = { c };
 	const char *what;

@@ -319,7 +319,8 @@ int dstb_volume_scrub(struct dstb_volume *vol, struct dstb_scrub_order *order, u
 
 	if (order && check_not_fenced(vol, errmsg))
 		return -EBUSY;
-	if (order && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
+	if (order && dstb_map_most(&vol->set.map) == 1 && !READ_ONCE(vol->sums.on) &&
+	    !has_findings(vol))
 		return dstb_error(errmsg, -EOPNOTSUPP,
 				  "volume '%s' has no redundant copies to compare",
 				  vol->set.client.name);

@@ -121,6 +121,11 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	set_erase_limits(lim);
 	limits_cap(lim);
 	set_parity_limits(lim, &vol->set.map.geo);
+	/* A write to a part of a block waits for a read (C8). So file systems should avoid that. */
+	if (vol->sums.on) {
+		lim->physical_block_size = max(lim->physical_block_size, DSTB_SUM_BYTES);
+		lim->io_min = max(lim->io_min, DSTB_SUM_BYTES);
+	}
 	if (vol->set.map.geo.chunk && vol->set.map.geo.chunk <= MAX_IO_MIN >> 9)
 		lim->io_min = max_t(u32, lim->io_min, vol->set.map.geo.chunk << 9);
 	return limits_check(&vol->set, lim, block, errmsg);

@@ -68,7 +68,7 @@ static bool flush_copies(struct dstb_volume *vol)
 	dstb_rounds_drain_all(&vol->wi);
 	for (i = 0; i < vol->set.nr_data; i++)
 		__assign_bit(i, copies, dstb_node_in_sync(vol->set.nodes[i]));
-	return dstb_write_intent_flush(&vol->wi, copies);
+	return dstb_sums_store(&vol->sums) && dstb_write_intent_flush(&vol->wi, copies);
 }
 
 /* Returns true if the quiesce lasts, and each copy in sync has its record. */
@@ -192,6 +192,7 @@ int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_quiesce_point *poin
 	if (err)
 		return err;
 	dstb_hot_cool(&vol->wi);
+	dstb_sums_store(&vol->sums); /* so that little is left for the time in which writes wait */
 	err = check_copies(vol, errmsg) ?: hold_writes(vol, errmsg);
 	if (!err)
 		dstb_meta_call(vol->set.meta_wq, quiesce_fn, &call);

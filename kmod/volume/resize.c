@@ -23,7 +23,7 @@
 #include "regions/erasures.h"
 #include "volume/volume.h"
 
-#define NR_BITMAPS	5	/* those of struct dstb_write_intent: swap_bitmaps() */
+#define NR_BITMAPS	6	/* those of struct dstb_write_intent: swap_bitmaps() */
 
 struct resize {
 	struct dstb_change c;
@@ -35,6 +35,7 @@ struct resize {
 	struct dstb_stripes stripes;		/* likewise */
 	unsigned long *lacks[DSTB_MAX_NODES];	/* likewise */
 	u64 sizes[DSTB_MAX_NODES];		/* of the data areas */
+	struct dstb_sums_resize sums;
 };
 
 /* ---- preparing ---- */
@@ -299,12 +300,13 @@ static void swap_bitmaps(struct resize *z)
 	struct dstb_volume *vol = z->c.vol;
 	struct dstb_write_intent *wi = &vol->wi;
 	unsigned long **live[NR_BITMAPS] = {
-		&wi->bits, &wi->unclean, &wi->seen, &wi->unchecked, &wi->idle,
+		&wi->bits, &wi->unclean, &wi->seen, &wi->unchecked, &wi->idle, &wi->stale,
 	};
 	unsigned long *old_unclean = wi->unclean;
 	u32 i;
 
 	for (i = 0; i < NR_BITMAPS; i++) {
+		guard(spinlock_irq)(&vol->set.lock); /* for dstb_stale_add() */
 		bitmap_copy_clear_tail(z->bitmaps[i], *live[i], wi->nr_regions);
 		z->bitmaps[i] = xchg(live[i], z->bitmaps[i]);
 	}
@@ -449,6 +451,7 @@ static void finish_size(struct dstb_change *c)
 	drop_regions(&vol->wi);
 	if (!c->made)
 		return;
+	dstb_sums_switch_size(&vol->sums, &z->sums, z->sizes);
 	for (i = 0; i < vol->set.nr_data; i++) {
 		WRITE_ONCE(vol->set.nodes[i]->data_sectors, z->sizes[i]);
 		vol->members.super->nodes[i].size = z->sizes[i];
@@ -487,8 +490,13 @@ static int resize(struct resize *z)
 
 	if (err || z->c.effect->dry_run)
 		return err;
-	err = alloc_bitmaps(z) ?: dstb_change_commit(&z->c);
+	err = alloc_bitmaps(z) ?: dstb_change_check(&z->c);
+	if (err)
+		return err;
+	dstb_sums_prepare_resize(&vol->sums, &z->sums, z->sizes);
+	err = dstb_change_commit(&z->c);
 	dstb_volume_show_size(vol);
+	dstb_sums_finish_resize(&vol->sums, &z->sums, z->c.stored);
 	return err;
 }
 

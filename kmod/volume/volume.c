@@ -351,7 +351,10 @@ static void connect_layers(struct dstb_volume *vol)
 		.ops = &endpoints_ops, .client = &vol->set.client, .opts = &vol->set.opts,
 		.settings = &vol->set.settings, .device = &vol->device, .faults = &vol->set.faults,
 	};
+	vol->sums.set = &vol->set;
+	vol->sums.requests = &vol->path.inflight;
 	vol->wi.set = &vol->set;
+	vol->wi.sums = &vol->sums;
 	vol->path.set = &vol->set;
 	vol->path.wi = &vol->wi;
 	vol->path.repair = repair_read;

@@ -94,6 +94,7 @@ struct dstb_rescue {
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
+ * @no_sums:	for a creation: the volume gets no checksums
  * @prefer:	as a standby, this machine claims the volume before the others
  * @client:	as a standby, it never claims the volume
  * @holder:	has reserved @name for this volume, or NULL
@@ -123,6 +124,7 @@ struct dstb_volume_config {
 	u64 limit;
 	u32 block_size;
 	u32 failover_ms;
+	bool no_sums;
 	bool shared;
 	bool prefer;
 	bool client;
@@ -144,6 +146,7 @@ static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
 /**
  * struct dstb_volume - a volume: one object of each layer, and what the operator sees
  * @set:	its nodes
+ * @sums:	its checksums
  * @wi:		its write-intent bitmap
  * @path:	its requests
  * @members:	its membership and resync
@@ -166,6 +169,7 @@ static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
  */
 struct dstb_volume {
 	struct dstb_node_set set;
+	struct dstb_sums sums;
 	struct dstb_write_intent wi;
 	struct dstb_io_path path;
 	struct dstb_members members;
@@ -242,6 +246,7 @@ struct dstb_effect {
  * @errmsg:	gets the error message
  * @name:	its name
  * @format:	its format
+ * @no_sums:	it has no checksums
  * @failover_ms: its failover time
  * @settings:	its settings
  * @joins:	a node that enters the table at its index, or NULL
@@ -267,6 +272,7 @@ struct dstb_change {
 	struct dstb_errmsg *errmsg;
 	char name[DSTB_VOLUME_NAME_LEN];
 	u32 format;
+	bool no_sums;
 	u32 failover_ms;
 	struct dstb_settings settings;
 	struct dstb_node *joins;

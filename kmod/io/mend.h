@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Blocks of a volume with copies that have failed their sums, or are to be verified.
+ */
+#ifndef _DSTB_MEND_H
+#define _DSTB_MEND_H
+
+#include "regions/regions.h"
+
+#define DSTB_MEND_BLOCKS	32U
+
+/**
+ * struct dstb_mend - up to DSTB_MEND_BLOCKS blocks in one granule. No write can reach them
+ * @wi:		the bitmap of the volume. The caller holds the extent lock
+ * @page:	has their sums; pinned
+ * @address:	of the first block
+ * @first:	the holder to try first, which should have them; or NULL
+ * @buf:	has room for all blocks up to the last one that is wanted
+ * @wanted:	a bit for each block to get
+ * @verified:	gets those that are in @buf now, and match their sums. The other wanted ones have
+ *		no sum, or have lost sectors, and @buf is unchanged there; except for @unreadable
+ * @unreadable:	gets those that no disk has returned
+ * @repaired:	gets the number of blocks that were overwritten on disks
+ */
+struct dstb_mend {
+	struct dstb_write_intent *wi;
+	struct dstb_sums_page *page;
+	u64 address;
+	const struct dstb_node *first;
+	void *buf;
+	u32 wanted;
+	u32 verified;
+	u32 unreadable;
+	u32 repaired;
+};
+
+bool dstb_block_is_exempt(struct dstb_write_intent *wi, u64 address);
+void dstb_block_lose(struct dstb_write_intent *wi, u64 address);
+int dstb_mend(struct dstb_mend *mend);
+
+#endif /* _DSTB_MEND_H */
