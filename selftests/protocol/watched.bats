@@ -140,3 +140,29 @@ mirror() {
 	reads 1
 	equal outages "$(node_field v 0 outages)" 0
 }
+
+# crash_and_assemble: writes for some seconds, stops v by force during the writes, and assembles it again
+crash_and_assemble() {
+	for _ in $(seq 12); do writes 100; sleep 1; done
+	writes 100
+	dstctl volume stop --force v
+	dstctl volume assemble v /dev/a $node
+	retry 60 node_is v 1 state in-sync
+	reads 100
+}
+
+@test "a volume makes its export forget recent writes, and reads them after a crash" {
+	watching
+	mirror
+	crash_and_assemble
+	saw 2 '^forget$'
+	saw 1 '^recent$'
+}
+
+# Protocol: I30
+@test "a target without the feature RECENT gets no command for it" {
+	watching --no-recent
+	mirror
+	crash_and_assemble
+	not saw 1 '^(forget|recent)$'
+}
