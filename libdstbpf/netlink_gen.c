@@ -85,6 +85,8 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_PROVISIONING, "provisioning", NULL },
 	{ DST_A_NODE_OVERWRITTEN, "overwritten", NULL },
 	{ DST_A_NODE_TROUBLED, "troubled", NULL },
+	{ DST_A_NODE_CHECKSUM_REPAIRED, "checksum-repaired", NULL },
+	{ DST_A_NODE_CHECKSUMS_LACK, "checksums-lack", NULL },
 	{ 0 },
 };
 
@@ -228,6 +230,10 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_DIRTY_LIMIT, "dirty-limit", NULL },
 	{ DST_A_VOLUME_SCAN_CONTENTS, "scan-contents", NULL },
 	{ DST_A_VOLUME_ROLLBACK, "rollback", NULL },
+	{ DST_A_VOLUME_CHECKSUMS, "checksums", NULL },
+	{ DST_A_VOLUME_CHECKSUMS_TOTAL, "checksums-total", NULL },
+	{ DST_A_VOLUME_CHECKSUMS_DONE, "checksums-done", NULL },
+	{ DST_A_VOLUME_CHECKSUMS_RENEWED, "checksums-renewed", NULL },
 	{ 0 },
 };
 
@@ -1099,6 +1105,18 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_ROLLBACK:
 			info->rollback = dsti_u64(attr);
 			break;
+		case DST_A_VOLUME_CHECKSUMS:
+			info->checksums = dsti_u8(attr);
+			break;
+		case DST_A_VOLUME_CHECKSUMS_TOTAL:
+			info->checksums_total = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_CHECKSUMS_DONE:
+			info->checksums_done = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_CHECKSUMS_RENEWED:
+			info->checksums_renewed = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -1304,6 +1322,12 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_TROUBLED:
 			info->troubled = true;
+			break;
+		case DST_A_NODE_CHECKSUM_REPAIRED:
+			info->checksum_repaired = dsti_u64(attr);
+			break;
+		case DST_A_NODE_CHECKSUMS_LACK:
+			info->checksums_lack = dsti_u64(attr);
 			break;
 		}
 	}

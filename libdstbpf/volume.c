@@ -161,6 +161,12 @@ static void put_flag(struct nlmsghdr *nlh, uint16_t type, bool value)
 		mnl_attr_put(nlh, type, 0, NULL);
 }
 
+static void put_switch(struct nlmsghdr *nlh, uint16_t type, uint8_t value)
+{
+	if (value != DST_KEEP)
+		mnl_attr_put_u8(nlh, type, (uint8_t)(value - DST_OFF));
+}
+
 static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 {
 	if (opts->key)
@@ -193,6 +199,7 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 		mnl_attr_put_u8(nlh, DST_A_VOLUME_DATA_DIGEST, 1);
 	if (opts->scan_contents)
 		mnl_attr_put_u8(nlh, DST_A_VOLUME_SCAN_CONTENTS, 1);
+	put_switch(nlh, DST_A_VOLUME_CHECKSUMS, opts->checksums);
 	if (opts->resync_limit)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit);
 	if (opts->has_grace)
@@ -276,6 +283,8 @@ static const char *why_invalid(const struct dst_volume_spec *spec)
 		return "the superblocks say whether it is shared, and have its failover time";
 	if (spec->opts.size || spec->opts.max_size || spec->opts.block_size)
 		return "its sizes are in the superblocks";
+	if (spec->opts.checksums)
+		return "the superblocks say whether it has checksums";
 	if (spec->opts.overwrite)
 		return "overwrite is for a new volume";
 	for (i = 0; i < spec->nr_nodes; i++)
@@ -580,12 +589,6 @@ static int put_param_text(struct dst_handle *handle, struct nlmsghdr *nlh, const
 	return 0;
 }
 
-static void put_switch(struct nlmsghdr *nlh, uint16_t type, uint8_t value)
-{
-	if (value != DST_KEEP)
-		mnl_attr_put_u8(nlh, type, (uint8_t)(value - DST_OFF));
-}
-
 static void put_settings(struct nlmsghdr *nlh, const struct dst_volume_settings *settings)
 {
 	if (settings->has_io_timeout)
@@ -604,6 +607,7 @@ static void put_settings(struct nlmsghdr *nlh, const struct dst_volume_settings 
 	put_switch(nlh, DST_A_VOLUME_NO_WAIT, settings->no_wait);
 	put_switch(nlh, DST_A_VOLUME_DATA_DIGEST, settings->data_digest);
 	put_switch(nlh, DST_A_VOLUME_SCAN_CONTENTS, settings->scan_contents);
+	put_switch(nlh, DST_A_VOLUME_CHECKSUMS, settings->checksums);
 }
 
 int dst_volume__set(struct dst_handle *handle, const char *name,

@@ -210,6 +210,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, super->label.record.gen.index, 0) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MISMATCHED, super->scrub.mismatched) ?:
+	       nla_put_u8(skb, DST_A_VOLUME_CHECKSUMS, !!super->sums.salt) ?:
 	       nla_put_flag(skb, DST_A_VOLUME_METADATA) ?: put_format(skb, super->format) ?:
 	       dstb_netlink_put_release(skb, DST_A_VOLUME_PRIMARY_RELEASE, super->writer) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, super->failover_ms) ?:

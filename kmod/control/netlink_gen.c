@@ -51,7 +51,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_TROUBLED + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CHECKSUMS_LACK + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -119,6 +119,8 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_TROUBLED + 1] = {
 	[DST_A_NODE_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
 	[DST_A_NODE_OVERWRITTEN] = { .type = NLA_FLAG, },
 	[DST_A_NODE_TROUBLED] = { .type = NLA_FLAG, },
+	[DST_A_NODE_CHECKSUM_REPAIRED] = { .type = NLA_U64, },
+	[DST_A_NODE_CHECKSUMS_LACK] = { .type = NLA_U64, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -146,7 +148,7 @@ const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1] 
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_SCAN_CONTENTS + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSUMS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -170,6 +172,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_SCAN_CO
 	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
+	[DST_A_VOLUME_CHECKSUMS] = NLA_POLICY_MAX(NLA_U8, 1),
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
@@ -342,7 +345,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_ROLLBACK + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_CHECKSUMS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -359,6 +362,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_ROLLBACK +
 	[DST_A_VOLUME_DIRTY_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 	[DST_A_VOLUME_ROLLBACK] = { .type = NLA_U64, },
+	[DST_A_VOLUME_CHECKSUMS] = NLA_POLICY_MAX(NLA_U8, 1),
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -447,7 +451,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_create_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_SCAN_CONTENTS,
+		.maxattr	= DST_A_VOLUME_CHECKSUMS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -669,7 +673,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_ROLLBACK,
+		.maxattr	= DST_A_VOLUME_CHECKSUMS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -445,6 +445,16 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }
 
+static int put_sums(struct sk_buff *skb, struct dstb_node *node)
+{
+	bool off = READ_ONCE(dstb_members_of(node->set)->super->sums.off);
+
+	return dstb_netlink_put_bytes(skb, DST_A_NODE_CHECKSUM_REPAIRED,
+				      atomic64_read(&node->sums.repaired)) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_NODE_CHECKSUMS_LACK,
+				      off ? 0 : dstb_node_lacks_for_sums(node));
+}
+
 static int put_lag(struct sk_buff *skb, struct dstb_node *node)
 {
 	return nla_put_u64_64bit(skb, DST_A_NODE_WRITE_LATENCY_NS,
@@ -518,7 +528,8 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 			      0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(node->ep)) ||
 	    dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, dstb_endpoint_release(node->ep)) ||
-	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node))
+	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node) ||
+	    put_sums(skb, node))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
 	return 0;

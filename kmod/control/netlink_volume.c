@@ -15,6 +15,7 @@
 #include "lib/name.h"
 #include "policy/policy.h"
 #include "regions/erasures.h"
+#include "sums/sums.h"
 #include "volume/volume.h"
 
 /* Parses @params[@nr]. With @removed, a parameter without a value sets its bit there. */
@@ -138,6 +139,8 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 	if (cfg->capacity || cfg->limit || cfg->block_size)
 		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has the size, the blocks and the contents of its export");
+	if (attrs[DST_A_VOLUME_CHECKSUMS])
+		return dstb_error(msg_of(info), -EINVAL, "a raw volume has no checksums");
 	if (cfg->opts.role == DST_ROLE_FORWARD)
 		return dstb_attr_error(msg_of(info), attrs[DST_A_VOLUME_ROLE], -EINVAL,
 				       "only a standby has the role forward");
@@ -157,6 +160,11 @@ static int parse_shape(struct genl_info *info, struct dstb_volume_config *cfg)
 	       dstb_netlink_sectors(info->attrs[DST_A_VOLUME_MAX_SIZE], &cfg->limit, msg_of(info));
 }
 
+static bool turns_sums_off(struct nlattr **attrs)
+{
+	return attrs[DST_A_VOLUME_CHECKSUMS] && !nla_get_u8(attrs[DST_A_VOLUME_CHECKSUMS]);
+}
+
 static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
@@ -167,6 +175,7 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 	if (err)
 		return err;
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
+	cfg->no_sums = turns_sums_off(attrs);
 	cfg->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], 0);
 	cfg->opts.role = attrs[DST_A_VOLUME_READ_ONLY] ? DST_ROLE_READER :
 			 dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE], DST_ROLE_WRITER);
@@ -493,6 +502,8 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 		return err;
 	effect.accept_loss = attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS];
 	new->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], DSTB_KEEP);
+	new->sets_sums = attrs[DST_A_VOLUME_CHECKSUMS];
+	new->no_sums = turns_sums_off(attrs);
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
@@ -630,6 +641,19 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_LENGTH, lost.length);
 }
 
+static int put_sums(struct sk_buff *skb, struct dstb_volume *vol)
+{
+	struct dstb_sums_status status;
+
+	dstb_sums_get_status(&vol->sums, &status);
+	if (!status.on)
+		return nla_put_u8(skb, DST_A_VOLUME_CHECKSUMS, 0);
+	return nla_put_u8(skb, DST_A_VOLUME_CHECKSUMS, 1) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_CHECKSUMS_TOTAL, status.written) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_CHECKSUMS_DONE, status.summed) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_CHECKSUMS_RENEWED, status.resummed);
+}
+
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_settings settings = dstb_settings_get(&vol->set);
@@ -655,7 +679,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNVERIFIED,
 				   min(unclean << wi->shift, vol->set.map.geo.capacity)) ||
-	    put_scrub(skb, vol))
+	    put_scrub(skb, vol) || put_sums(skb, vol))
 		return -EMSGSIZE;
 	return 0;
 }

@@ -161,6 +161,8 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 		strscpy(c.name, edit->name);
 	if (edit->failover_ms != DSTB_KEEP)
 		c.failover_ms = edit->failover_ms;
+	if (edit->sets_sums)
+		c.no_sums = edit->no_sums;
 	if (edit->policy[0] || edit->nr_params)
 		err = draft_layout(&c, edit);
 	else if (dstb_setting(&vol->set, DST_SET_ROLLBACK) && !c.settings.of[DST_SET_ROLLBACK])

@@ -208,6 +208,8 @@ struct dstb_quiesce_point {
  * @name:	the new name; empty to keep it
  * @settings:	those that change
  * @failover_ms: as in struct dst_disk_super; DSTB_KEEP to keep it
+ * @sets_sums:	use @no_sums
+ * @no_sums:	checksums are to be off
  * @policy:	the new policy; empty to keep it
  * @nr_params:	length of @params
  * @params:	parameters of the policy to set or to remove. The others stay, if the policy does
@@ -217,6 +219,8 @@ struct dstb_edit {
 	char name[DSTB_VOLUME_NAME_LEN];
 	struct dstb_given_settings settings;
 	u32 failover_ms;
+	bool sets_sums;
+	bool no_sums;
 	char policy[DSTB_POLICY_NAME_LEN];
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];

@@ -220,6 +220,8 @@ attribute-sets:
       - { name: provisioning, type: u32, enum: provisioning, doc: "of its disk. A request may give it with the path of a block device" }
       - { name: overwritten, type: flag, doc: "another program has overwritten its superblock while it was in use" }
       - { name: troubled, type: flag, doc: "on a standby: the primary has a problem with this node. If it says so of all nodes on other machines, the problem is the volume's" }
+      - { name: checksum-repaired, type: u64, doc: "bytes that have failed their checksums on it, and were repaired, since the volume was started" }
+      - { name: checksums-lack, type: u64, doc: "bytes that its disk lacks for the checksums of a volume that has them" }
   -
     name: volume
     doc: A volume.
@@ -277,7 +279,7 @@ attribute-sets:
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right; not with parity" }
       - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: discard the journal of a volume with parity. In the reply: its last transactions may be lost" }
       - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
-      - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
+      - { name: lost, type: u64, doc: "bytes that no copy could read in a resync, or that fail their checksums on all copies. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "offset of the first lost sector in the volume, in bytes" }
       - { name: lost-length, type: u64, doc: "length of the lost range at lost-offset, in bytes" }
       - { name: same-disk, type: flag, doc: "accept only the node's own disk, under another name or address. Overrules overwrite" }
@@ -363,6 +365,10 @@ attribute-sets:
       - { name: dirty-limit, type: u64, doc: "bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default" }
       - { name: scan-contents, type: u8, doc: "the host looks for partitions, labels and the like in the volume" }
       - { name: rollback, type: u64, doc: "not 0: a rollback to a snapshot is unfinished. Only the process that has set this last can open the device" }
+      - { name: checksums, type: u8, checks: { max: 1 }, doc: "each block of 4 KiB gets a checksum, and reads verify it. A new volume has them by default" }
+      - { name: checksums-total, type: u64, doc: "bytes of written data that should have checksums" }
+      - { name: checksums-done, type: u64, doc: "bytes of checksums-total that have them. DST computes the others in the background" }
+      - { name: checksums-renewed, type: u64, doc: "bytes that got new checksums since the volume was started, because a crash may have interrupted their writes" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -523,7 +529,7 @@ operations:
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
-                       resync-limit, scan-contents]
+                       resync-limit, scan-contents, checksums]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -578,7 +584,7 @@ operations:
           attributes: [generation, quiesce-ms]
     -
       name: volume-scrub
-      doc: Start or stop a background comparison of the copies of a volume.
+      doc: Start or stop a background check of the copies of a volume. It repairs what fails its checksum, and compares the rest.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -662,7 +668,8 @@ operations:
                        lost-unplaced, has-votes, spare-votes, room-for-machine, colocated, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, newest-format, format, upgradable, release, primary-release,
-                       standby-release, removing, advice, zeroing, dirty-limit, scan-contents, rollback]
+                       standby-release, removing, advice, zeroing, dirty-limit, scan-contents, rollback,
+                       checksums, checksums-total, checksums-done, checksums-renewed]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -834,7 +841,7 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
-                       data-digest, accept-data-loss, dirty-limit, scan-contents, rollback]
+                       data-digest, accept-data-loss, dirty-limit, scan-contents, rollback, checksums]
         reply: *plan-reply
     -
       name: export-set

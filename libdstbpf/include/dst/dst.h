@@ -333,7 +333,8 @@ struct dst_volume_opts {
 	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
 	uint64_t resync_limit;	/* as in struct dst_volume_settings */
 	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
-	bool reserved[4];
+	uint8_t checksums;	/* of a new volume: an enum dst_switch; 0: the default, on */
+	bool reserved[3];
 };
 
 /**
@@ -694,7 +695,8 @@ struct dst_volume_settings {
 	bool has_dirty_limit;		/* use dirty_limit */
 	uint8_t scan_contents;		/* enum dst_switch; see struct dst_volume_opts */
 	bool has_rollback;		/* use rollback */
-	bool reserved[4];
+	uint8_t checksums;		/* enum dst_switch: each block has a checksum */
+	bool reserved[3];
 };
 
 /**
@@ -703,10 +705,10 @@ struct dst_volume_settings {
  * @name:	the volume
  * @settings:	the changes. A value is a number, as for dst_size__parse()
  *
- * The nodes store all of them. Only the name, the failover time, the policy and its parameters need
- * a quorum. The others take effect at once, and dst_handle__warning() says if they are not stored
- * yet. A change of the policy or its parameters starts a pass, as dst_volume__rebalance()
- * does. Loads the new policy if it is one of DST's.
+ * The nodes store all of them. Only the name, the failover time, the checksums, the policy and its
+ * parameters need a quorum. The others take effect at once, and dst_handle__warning() says if they
+ * are not stored yet. A change of the policy or its parameters starts a pass, as
+ * dst_volume__rebalance() does. Loads the new policy if it is one of DST's.
  *
  * Return: 0; -EINPROGRESS if the volume has changed, but too few nodes have stored that yet; or
  * another negative errno if nothing has changed.

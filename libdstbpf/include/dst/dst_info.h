@@ -98,7 +98,8 @@ struct dst_volume_info {
 	 */
 	bool writes_lost;
 	/*
-	 * bytes that no copy could read in a resync. Reads of them fail until they are written
+	 * bytes that no copy could read in a resync, or that fail their checksums on all copies.
+	 * Reads of them fail until they are written
 	 */
 	uint64_t lost;
 	uint64_t lost_offset; /* offset of the first lost sector in the volume, in bytes */
@@ -279,6 +280,21 @@ struct dst_volume_info {
 	 * can open the device
 	 */
 	uint64_t rollback;
+	/*
+	 * each block of 4 KiB gets a checksum, and reads verify it. A new volume has them by
+	 * default
+	 */
+	bool checksums;
+	uint64_t checksums_total; /* bytes of written data that should have checksums */
+	/*
+	 * bytes of checksums-total that have them. DST computes the others in the background
+	 */
+	uint64_t checksums_done;
+	/*
+	 * bytes that got new checksums since the volume was started, because a crash may have
+	 * interrupted their writes
+	 */
+	uint64_t checksums_renewed;
 };
 
 /* A node of a volume. */
@@ -408,6 +424,15 @@ struct dst_node_info {
 	 * other machines, the problem is the volume's
 	 */
 	bool troubled;
+	/*
+	 * bytes that have failed their checksums on it, and were repaired, since the volume was
+	 * started
+	 */
+	uint64_t checksum_repaired;
+	/*
+	 * bytes that its disk lacks for the checksums of a volume that has them
+	 */
+	uint64_t checksums_lack;
 };
 
 /* One copy of some sectors, or one shard of their stripes. */

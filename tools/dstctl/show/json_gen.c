@@ -129,6 +129,10 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "dirty_limit", number_json(info->dirty_limit));
 	json_object_set_new(json, "scan_contents", json_boolean(info->scan_contents));
 	json_object_set_new(json, "rollback", number_json(info->rollback));
+	json_object_set_new(json, "checksums", json_boolean(info->checksums));
+	json_object_set_new(json, "checksums_total", number_json(info->checksums_total));
+	json_object_set_new(json, "checksums_done", number_json(info->checksums_done));
+	json_object_set_new(json, "checksums_renewed", number_json(info->checksums_renewed));
 	return json;
 }
 
@@ -201,6 +205,8 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "provisioning", json_string(dst_provisioning__name(info->provisioning)));
 	json_object_set_new(json, "overwritten", json_boolean(info->overwritten));
 	json_object_set_new(json, "troubled", json_boolean(info->troubled));
+	json_object_set_new(json, "checksum_repaired", number_json(info->checksum_repaired));
+	json_object_set_new(json, "checksums_lack", number_json(info->checksums_lack));
 	return json;
 }
 
