@@ -155,8 +155,12 @@ static void make_record(struct cloning *c)
 	     i++)
 		if (c->stays[i] || dstb_has_parity(&c->old.geo))
 			add_node(c, i);
-	/* Where the bitmap says so, copies may differ, and checksums may be older than the data. */
-	record->flags = record->nr == 1 && !c->old.sums.salt ? DST_DISK_CLEAN : 0;
+	/*
+	 * Where the bitmap says so, several copies may differ, for example after a failed write.
+	 * Without a quiesce, the checksums there may be older than the data.
+	 */
+	if (record->nr == 1 && (!c->old.sums.salt || dstb_label_is_quiesced(&c->old.label)))
+		record->flags = DST_DISK_CLEAN;
 	/* Otherwise "sites" would make each node that is added without a zone asynchronous. */
 	if (record->nr == 1)
 		c->new.nodes[0].zone = 0;
