@@ -84,6 +84,8 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
 	{ .name = "data-digest", .help = data_digest_help },
 	{ .name = "scan-contents", .help = scan_contents_help },
+	{ .name = "checksums", .arg = "on|off",
+	  .help = "find and repair damaged blocks with a checksum for each (default: on)" },
 	{ 0 },
 };
 
@@ -183,6 +185,8 @@ static const struct option_def volume_set_options[] = {
 	{ .name = "no-wait", .arg = "on|off", .help = no_wait_help },
 	{ .name = "data-digest", .arg = "on|off", .help = data_digest_help },
 	{ .name = "scan-contents", .arg = "on|off", .help = scan_contents_help },
+	{ .name = "checksums", .arg = "on|off",
+	  .help = "find and repair damaged blocks. Turning it off discards all checksums" },
 	{ .name = "resync-limit",
 	  .arg = "SIZE",
 	  .help = "bytes a second for resyncs, moves and scrubs (at least 64k), or 'none'" },
@@ -262,7 +266,7 @@ static const struct option_def volume_wait_options[] = {
 
 static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
-	  .help = "overwrite sectors that differ from the majority. Two parities need no option" },
+	  .help = "without checksums: overwrite sectors that differ from the majority" },
 	{ .name = "source",
 	  .arg = "NUMBER",
 	  .help = "with --repair: this copy is right. Needed with two copies; not for parity" },
@@ -668,7 +672,7 @@ const struct command all_commands[] = {
 	{ "volume", "rebalance", "VOL", 1, 1,
 	  "move data to where the policy wants it; or cancel that",
 	  volume_rebalance_options, volume_rebalance },
-	{ "volume", "scrub", "[VOL]", 0, 1, "compare all copies in the background",
+	{ "volume", "scrub", "[VOL]", 0, 1, "check and repair all copies in the background",
 	  volume_scrub_options, volume_scrub },
 	{ "volume", "quiesce", "VOL", 1, 1,
 	  "hold writes briefly, so that snapshots of the nodes show one point in time",

@@ -173,6 +173,21 @@ groups:
           summary: "A disk of volume {{ $labels.volume }} on {{ $labels.instance }} had bad sectors"
           description: "DST has repaired them. 'dstctl node show {{ $labels.volume }}' counts the errors of each disk."
 
+      - alert: DstNodeDamaged
+        expr: increase(dst_node_checksum_repaired_bytes_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has returned wrong data"
+          description: "DST has repaired it. Run 'dstctl volume scrub {{ $labels.volume }}' there. Replace the disk if the repairs go on."
+
+      - alert: DstNoRoomForChecksums
+        expr: dst_node_checksums_lack_bytes > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} is too small for the checksums"
+          description: "Damage may go unnoticed. 'dstctl status {{ $labels.volume }}' there says how much to add."
+
       - alert: DstScrubOverdue
         expr: time() - (dst_volume_last_scrub_timestamp_seconds > 0) > 72 * 86400
         labels: {severity: warning}

@@ -156,6 +156,20 @@ tests:
         exp_samples: [{labels: '{alertname="DstReadsRepaired"}', value: 1}]
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
+  - name: repaired damage is reported for an hour, and a lack of room for checksums after one
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_checksum_repaired_bytes_total{volume="v"}', values: 0x5 4096x90}
+      - {series: 'dst_node_checksums_lack_bytes{volume="v"}', values: 4096x95}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="DstNodeDamaged"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{labels: '{alertname="DstNoRoomForChecksums"}', value: 1}]
   - name: one outage needs nobody, but many do; so does data that can't be read
     interval: 1m
     input_series:

@@ -20,6 +20,7 @@
 #define RETRY_MS	60000			/* after the command has failed */
 #define STEADY_MS	(600 * 1000)		/* outages are forgotten after that long */
 #define FLAPS		5			/* so many outages are an alert */
+#define DAMAGE_MS	(3600 * 1000)		/* repairs are an alert for that long */
 #define MAX_LAG_MS	10000	/* an asynchronous copy that is further behind is slow */
 #define URGENT_PERCENT	90	/* of a pool's data or metadata */
 #define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
@@ -29,9 +30,9 @@
  * @ctx:	the command line
  * @delay_ms:	how long a problem must last that may end by itself
  * @repeat_ms:	after which an alert is reported again
- * @volumes:	by uuid: an object with "alerts", "links", "remind_at" and "retry_at". The
+ * @volumes:	by uuid: an object with "alerts", "links", "disks", "remind_at" and "retry_at". The
  *		alerts are by name, each with "event", "due_at" and "told". "remind_at" is 0 until a
- *		report. The links are by address: is_flapping()
+ *		report. The links and the disks are by address: is_flapping(), has_new_damage()
  */
 struct monitor {
 	const struct context *ctx;
@@ -113,6 +114,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	if (!strcmp(event, "node-full"))
 		snprintf(summary, sizeof(summary), "a disk of volume %s has no space left",
 			 json_text(volume, "name"));
+	if (!strcmp(event, "node-damaged"))
+		snprintf(summary, sizeof(summary), "a disk of volume %s has returned wrong data",
+			 json_text(volume, "name"));
 	if (!strcmp(event, "node-slow"))
 		snprintf(summary, sizeof(summary), "a node of volume %s can't keep up",
 			 json_text(volume, "name"));
@@ -157,6 +161,21 @@ static bool is_flapping(json_t *links, const json_t *node)
 			    json_pack("{s:I, s:I, s:I}", "outages", (json_int_t)outages, "first",
 				      (json_int_t)first, "last_at", (json_int_t)last_at));
 	return outages - first >= FLAPS;
+}
+
+/* Returns true if blocks of the node were repaired within DAMAGE_MS, or before the first look. */
+static bool has_new_damage(json_t *disks, const json_t *node)
+{
+	const json_t *before = json_object_get(disks, json_text(node, "where"));
+	uint64_t repaired = json_number(node, "checksum_repaired"), now = (uint64_t)now_ms();
+	uint64_t until = json_number(before, "until");
+
+	if (repaired && repaired != json_number(before, "repaired"))
+		until = now + DAMAGE_MS;
+	json_object_set_new(disks, json_text(node, "where"),
+			    json_pack("{s:o, s:o}", "repaired", number_json(repaired), "until",
+				      number_json(until)));
+	return now < until;
 }
 
 /* Returns true if the resync of a node runs, or waits for a pause or the policy. */
@@ -219,6 +238,8 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 				  monitor->delay_ms);
 		if (is_flapping(json_object_get(state, "links"), node))
 			add_alert(alerts, before, "node-flapping", json_text(node, "where"), 0);
+		if (has_new_damage(json_object_get(state, "disks"), node))
+			add_alert(alerts, before, "node-damaged", json_text(node, "where"), 0);
 	}
 }
 
@@ -350,7 +371,7 @@ static int check_volumes(struct monitor *monitor)
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		key = json_text(volume, is_volume(volume) ? "uuid" : "name");
 		state = json_incref(json_object_get(monitor->volumes, key));
-		state = state ? state : json_pack("{s:{}}", "links");
+		state = state ? state : json_pack("{s:{}, s:{}}", "links", "disks");
 		if (json_is(volume, "state", "standby") &&
 		    json_flag(volume, "standby_lacks_policy"))
 			load_shipped_policy(monitor->ctx, json_text(volume, "policy"));

@@ -21,11 +21,12 @@ static int print_super(const struct context *ctx, const struct dstb_super *super
 	uuid_text(super->volume, volume);
 	uuid_text(super->node, node);
 	if (ctx->json)
-		return print_json(json_pack("{s:b, s:i, s:s, s:s, s:s, s:s, s:o}", "damaged", 0,
-					    "node", (int)dstb_super_number(super), "node_uuid",
+		return print_json(json_pack("{s:b, s:i, s:s, s:s, s:s, s:s, s:o, s:b}", "damaged",
+					    0, "node", (int)dstb_super_number(super), "node_uuid",
 					    node, "volume", super->name, "volume_uuid", volume,
 					    "state", disk_state(super), "generation",
-					    number_json(generation)));
+					    number_json(generation), "checksums",
+					    !!super->sums.salt));
 	printf("DST_NODE=%u\nDST_NODE_UUID=%s\nDST_VOLUME=%s\nDST_VOLUME_UUID=%s\n",
 	       dstb_super_number(super), node, super->name, volume);
 	printf("DST_STATE=%s\nDST_GENERATION=%ju\n", disk_state(super), (uintmax_t)generation);

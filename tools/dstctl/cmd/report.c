@@ -76,6 +76,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 		add_placement_problem(report->json);
 	}
 	add_move_problems(report->json);
+	add_checksum_problems(report->json);
 	advise_for_pools(report->json);
 	assess_volume(report->json);
 	return json_array_append_new(report->volumes, report->json) ? -ENOMEM : 0;

@@ -219,8 +219,9 @@ static int warn_of_dirty_limit(const struct dst_volume_info *info, void *arg)
 	return 0;
 }
 
-static bool take_switch(const struct context *ctx, const char *name, const char *on,
-			const char *off, uint8_t *value)
+/* Reads an option as an enum dst_switch. Returns false after an error. */
+bool take_switch(const struct context *ctx, const char *name, const char *on, const char *off,
+		 uint8_t *value)
 {
 	const char *word = option(ctx, name);
 
@@ -344,6 +345,7 @@ int volume_set(struct context *ctx)
 	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||
 	    !take_switch(ctx, "no-wait", "on", "off", &settings.no_wait) ||
 	    !take_switch(ctx, "scan-contents", "on", "off", &settings.scan_contents) ||
+	    !take_switch(ctx, "checksums", "on", "off", &settings.checksums) ||
 	    !take_switch(ctx, "data-digest", "on", "off", &settings.data_digest))
 		return EXIT_USAGE;
 	if (settings.name && strcmp(settings.name, ctx->args[0])) {

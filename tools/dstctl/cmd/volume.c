@@ -74,7 +74,7 @@ static void show_members(const struct dst_volume_info *info)
 	}
 	if (info->repaired)
 		print_field("reads repaired", "%ju", (uintmax_t)info->repaired);
-	if (info->copies < 2)
+	if (info->copies < 2 && !info->checksums)
 		return;
 	print_field("not compared", "%s", size_text(info->unverified, size));
 	if (info->scrub_done < info->scrub_total)
@@ -144,7 +144,7 @@ static void show_role(const struct dst_volume_info *info)
 
 static int show_text(const struct dst_volume_info *info)
 {
-	char size[32], uuid[37];
+	char size[32], uuid[37], buf[MESSAGE_SIZE];
 	uint32_t i;
 
 	print_field("volume", "%s", info->name);
@@ -181,6 +181,7 @@ static int show_text(const struct dst_volume_info *info)
 	if (info->io_timeout_ms)
 		print_field("I/O timeout", "%u s", info->io_timeout_ms / 1000);
 	print_field("scan contents", "%s", info->scan_contents ? "on" : "off");
+	print_field("checksums", "%s", checksums_text(kept(volume_json(info)), buf));
 	if (info->data_digest)
 		print_field("data digest", "CRC-32C, for remote nodes");
 	if (info->state != DST_VOLUME_STATE_STANDBY)

@@ -133,7 +133,7 @@ static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
 		"policy", "param", "witness", "failover", "prefer", "grace",
-		"size", "max-size", "block-size", NULL,
+		"size", "max-size", "block-size", "checksums", NULL,
 	};
 	const char *const *name;
 
@@ -210,6 +210,7 @@ int volume_create(struct context *ctx)
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
 		 .overwrite = option(ctx, "overwrite") && !option(ctx, "raw"));
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
+	    !take_switch(ctx, "checksums", "on", "off", &opts.checksums) ||
 	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
 	if (option(ctx, "on"))

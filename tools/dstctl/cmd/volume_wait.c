@@ -271,7 +271,7 @@ static int report_scrub(const struct scrub *scrub)
 	return 0;
 }
 
-/* Starts a scrub of each volume that has at least two copies in sync, and no scrub under way. */
+/* Starts a scrub of each volume that has none under way, unless only one of its copies is left. */
 static int scrub_all(const struct context *ctx)
 {
 	json_t *volumes = module_is_loaded() ? running_status(ctx, NULL) : json_array();
@@ -283,10 +283,11 @@ static int scrub_all(const struct context *ctx)
 
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		name = json_text(volume, "name");
-		if (!can_compare(volume) || json_is(volume, "state", "standby") ||
+		if (!can_scrub(volume) || json_is(volume, "state", "standby") ||
 		    json_number(volume, "scrub_done") < json_number(volume, "scrub_total"))
 			continue;
-		if (health_of(volume) == DOWN || working_copies(volume) < 2)
+		if (health_of(volume) == DOWN ||
+		    (can_compare(volume) && working_copies(volume) < 2))
 			warn("warning: volume %s is left out: it is %s", name,
 			     json_text(volume, "health"));
 		else if (dst_volume__scrub(ctx->dst, name, NULL))

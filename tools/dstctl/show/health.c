@@ -87,6 +87,13 @@ bool can_compare(const json_t *volume)
 	return json_number(volume, "region_size") && json_number(volume, "copies") > 1;
 }
 
+/* Returns true if a scrub has something to check. */
+bool can_scrub(const json_t *volume)
+{
+	return can_compare(volume) ||
+	       (json_number(volume, "region_size") && json_flag(volume, "checksums"));
+}
+
 /* Returns how many working copies each extent has for sure. */
 static int64_t least_copies(const json_t *volume, const struct node_counts *node_counts)
 {

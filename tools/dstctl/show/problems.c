@@ -277,6 +277,21 @@ static void add_journal_problem(json_t *volume)
 	add_advice(problem, "If only the journal can't be read, add --without-journal");
 }
 
+/* The status can't tell damage from an old version, or from a sector that its disk can't read. */
+static void advise_accepting_damage(json_t *problem, const json_t *volume, const json_t *node)
+{
+	uintmax_t number = json_number(node, "index");
+	char text[MESSAGE_SIZE];
+
+	snprintf(text, sizeof(text),
+		 "But node %ju may still have them, and a scrub tries its disk again. Or accept what it has, although its version MAY BE OLD OR DAMAGED",
+		 number);
+	add_advice(problem, text);
+	json_array_clear(json_object_get(problem, "commands"));
+	add_command(problem, "dstctl volume scrub %s --repair --source %ju --accept-data-loss",
+		    json_text(volume, "name"), number);
+}
+
 /* @node may still have the sectors of the problem @code, and a write would destroy that chance. */
 static void advise_against_writing(json_t *volume, const char *code, const json_t *node)
 {
@@ -291,6 +306,10 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 			 "Before that, 'dstctl node salvage --range' can copy what node %ju has of them, which MAY BE OLD. To give them up",
 			 (uintmax_t)json_number(node, "index"));
 		add_advice(problem, text);
+		return;
+	}
+	if (json_flag(volume, "checksums") && json_is(node, "state", "in-sync")) {
+		advise_accepting_damage(problem, volume, node);
 		return;
 	}
 	json_array_clear(json_object_get(problem, "commands"));
@@ -334,7 +353,9 @@ void advise_last_copies(json_t *volume)
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		if (has_parity(volume) && json_flag(node, "abandoned"))
 			continue;
-		if (json_flag(node, "may_restore_lost"))
+		/* A node that is away may have the right version, so its advice comes first. */
+		if (json_flag(node, "may_restore_lost") &&
+		    (!sector_holder || json_is(sector_holder, "state", "in-sync")))
 			sector_holder = node;
 		if ((json_flag(node, "irreplaceable") ||
 		     (has_parity(volume) && json_number(node, "used"))) &&
@@ -388,10 +409,11 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 	if (!volume->lost)
 		return;
 	problem = add_problem(problems, "sectors-lost",
-			      "%s are lost, because %s. The first %ju bytes of them begin at sector %ju",
+			      "%s are lost, because %s%s. The first %ju bytes of them begin at sector %ju",
 			      size_text(volume->lost, size),
 			      volume->data_shards ? "too few shards could be read" :
 						    "no copy could read them",
+			      volume->checksums ? " with the right checksums" : "",
 			      (uintmax_t)volume->lost_length,
 			      (uintmax_t)volume->lost_offset / 512);
 	if (volume->lost > volume->lost_length)

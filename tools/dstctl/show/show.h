@@ -27,6 +27,10 @@ struct terminal {
 void print_brief_status(FILE *out, const json_t *volumes, const json_t *exports,
 			const struct terminal *terminal);
 
+/* checksums.c */
+const char *checksums_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+void add_checksum_problems(json_t *volume);
+
 /* copy_text.c */
 enum copy_state { COPY_IN_SYNC, COPY_SYNCING, COPY_OUTDATED, COPY_WITNESS };
 
@@ -46,6 +50,7 @@ bool node_works(const json_t *node);
 enum health health_of(const json_t *volume);
 uint64_t data_nodes(const json_t *volume);
 bool can_compare(const json_t *volume);
+bool can_scrub(const json_t *volume);
 int64_t working_copies(const json_t *volume);
 uint64_t missing_copies(const json_t *volume);
 const char *kind_of(const json_t *volume);

@@ -154,12 +154,14 @@ void print_bars(FILE *out, const json_t *volume)
 	if (json_flag(volume, "zeroing"))
 		fprintf(out, "  zeroing unwritten space  %s\n",
 			bar_text(json_number(volume, "written"), size, 0, bar));
-	if (!can_compare(volume))
-		return;
-	if (left)
+	if (json_number(volume, "checksums_done") < json_number(volume, "checksums_total"))
+		fprintf(out, "  protected by checksums  %s\n",
+			bar_text(json_number(volume, "checksums_done"),
+				 json_number(volume, "checksums_total"), 0, bar));
+	if (left && can_compare(volume))
 		fprintf(out, "  comparing the copies  %s\n",
 			bar_text(sub_sat(size, left), size, 0, bar));
-	if (done < total)
+	if (done < total && can_scrub(volume))
 		fprintf(out, "  scrubbing  %s\n", bar_text(done, total, 0, bar));
 }
 
@@ -175,7 +177,12 @@ static void print_upkeep(FILE *out, const json_t *volume, int columns)
 		snprintf(text, sizeof(text), "free room: %s", room_text(volume));
 		print_wrapped(out, text, columns);
 	}
-	if (can_compare(volume)) {
+	if (json_flag(volume, "metadata") &&
+	    (!json_flag(volume, "checksums") || json_number(volume, "checksums_renewed"))) {
+		snprintf(text, sizeof(text), "checksums: %s", checksums_text(volume, last));
+		print_wrapped(out, text, columns);
+	}
+	if (can_scrub(volume)) {
 		snprintf(text, sizeof(text), "last scrub: %s", last_scrub_text(volume, last));
 		print_wrapped(out, text, columns);
 	}
