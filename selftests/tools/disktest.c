@@ -539,8 +539,8 @@ static void extensions_of_sums(void)
 	CHECK(has_sums(&none), "a superblock of 1.0");
 	good.sums = on;
 	CHECK(area.bytes + dstb_disk_encode(&good, area.bytes) == end + 48 && has_sums(&on), "on");
-	CHECK(!memcmp(end, "\1\0\0\0\50\0\0\0" "\1\2\3\4\5\6\7\10" "\11\0\0\0\0\0\0\0"
-		      "\12\0\0\0\13\0\0\0\0\0\0\0" "\14\0\0\0" "\1\0\0\0" "\0\0\0\0", 48), "on");
+	CHECK(!memcmp(end, "\1\0\0\0\50\0\0\0\1\2\3\4\5\6\7\10\11\0\0\0\0\0\0\0"
+		      "\12\0\0\0\13\0\0\0\0\0\0\0\14\0\0\0\1\0\0\0\0\0\0\0", 48), "on");
 	extend(DST_DISK_EXTENSION_NO_SUMS, DST_DISK_EXTENSION_KEEP, 0);
 	CHECK(has_sums(&off) && !seen.extension_bytes, "the last one counts");
 	CHECK(area.bytes + dstb_disk_encode(&seen, area.bytes) == end + 8 && has_sums(&off), "off");
