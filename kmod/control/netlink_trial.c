@@ -122,7 +122,8 @@ static int change_nodes(struct trial *t, struct dstb_errmsg *errmsg)
 
 	for (i = 0; i < t->nr_nodes; i++) {
 		if (i >= draft->layout.nr_nodes)
-			t->shape.sizes[i] = dstb_node_safe_capacity(&geo, t->shape.sizes[i]);
+			t->shape.sizes[i] = dstb_node_safe_capacity(&geo, t->shape.sizes[i],
+								    t->shape.tight);
 		draft->nodes[i].slots = dstb_geometry_slots(&geo, t->shape.sizes[i]);
 		draft->nodes[i].flags = DSTB_VIEW_HERE | DSTB_VIEW_IN_SYNC |
 					(test_bit(i, t->removed) ? DSTB_VIEW_LEAVING : 0);

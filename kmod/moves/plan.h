@@ -58,12 +58,14 @@ struct dstb_forecast {
  * @capacity:	its size in sectors; 0: as large as possible
  * @limit:	the sectors to which it must be able to grow; 0 for the default
  * @block_size:	in bytes
+ * @tight:	output: the disks hold @capacity only without their tables of sums
  * @sizes:	for each node: the sectors of its disk. Gets those of its data area
  */
 struct dstb_shape {
 	u64 capacity;
 	u64 limit;
 	u32 block_size;
+	bool tight;
 	u64 sizes[DSTB_MAX_NODES];
 };
 

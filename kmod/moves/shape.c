@@ -199,6 +199,11 @@ int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first,
 	return 0;
 }
 
+static u64 data_sectors(const struct dstb_geometry *geo, const struct dstb_shape *shape, u32 node)
+{
+	return dstb_node_safe_capacity(geo, shape->sizes[node], shape->tight);
+}
+
 /* Asks for a layout with the extents of @geo, which gets its outputs. */
 static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
 		   const struct dstb_shape *shape, struct dstb_errmsg *errmsg)
@@ -212,8 +217,7 @@ static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
 	layout->columns = 1;
 	layout->chunk = 0;
 	for (i = 0; i < layout->nr_nodes; i++) {
-		draft->nodes[i].slots =
-			dstb_geometry_slots(geo, dstb_node_safe_capacity(geo, shape->sizes[i]));
+		draft->nodes[i].slots = dstb_geometry_slots(geo, data_sectors(geo, shape, i));
 		draft->nodes[i].free_slots = draft->nodes[i].slots;
 	}
 	err = dstb_draft_lay_out(draft, errmsg);
@@ -248,13 +252,22 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 	if (shape->limit > DSTB_PADDED_LIMIT && !lay_out(draft, geo, shape, NULL))
 		dstb_geometry_choose(geo, dstb_geometry_pad_limit(geo, shape->limit));
 	for (i = 0; i < draft->layout.nr_nodes; i++)
-		if (!(dstb_node_safe_capacity(geo, shape->sizes[i]) >> geo->shift))
+		if (!(data_sectors(geo, shape, i) >> geo->shift))
 			return dstb_advise(errmsg, -ENOSPC, DST_ADVICE_SMALL_DISK,
 					   "node %u is too small for this volume: its metadata and one extent need more than %llu MiB",
 					   i,
 					   dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) +
 						    DST_DISK_TAIL_SECTORS));
 	return lay_out(draft, geo, shape, errmsg);
+}
+
+static int fit(struct dstb_draft *draft, struct dstb_geometry *geo, struct dstb_shape *shape,
+	       bool tight, struct dstb_errmsg *errmsg)
+{
+	*geo = (struct dstb_geometry) { .block_size = shape->block_size };
+	shape->tight = tight;
+	return choose_extents(draft, geo, shape, errmsg) ?:
+	       dstb_shape_size(draft, geo, shape->capacity, errmsg);
 }
 
 /**
@@ -270,17 +283,18 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 int dstb_shape_new(struct dstb_draft *draft, struct dstb_map *map, struct dstb_shape *shape,
 		   struct dstb_errmsg *errmsg)
 {
-	struct dstb_geometry geo = { .block_size = shape->block_size };
+	struct dstb_geometry geo;
 	int err;
 	u32 i;
 
 	if (shape->limit && shape->limit < shape->capacity)
 		return dstb_error(errmsg, -EINVAL, "the size is larger than the maximum size");
-	err = choose_extents(draft, &geo, shape, errmsg) ?:
-	      dstb_shape_size(draft, &geo, shape->capacity, errmsg) ?: new_map(map, &geo);
+	shape->tight = shape->capacity && fit(draft, &geo, shape, false, NULL) == -ENOSPC &&
+		       !fit(draft, &geo, shape, true, NULL);
+	err = fit(draft, &geo, shape, shape->tight, errmsg) ?: new_map(map, &geo);
 	if (err)
 		return err;
 	for (i = 0; i < draft->layout.nr_nodes; i++)
-		shape->sizes[i] = dstb_node_safe_capacity(&geo, shape->sizes[i]);
+		shape->sizes[i] = data_sectors(&geo, shape, i);
 	return dstb_shape_extend(draft, map, 0, shape->capacity, errmsg);
 }

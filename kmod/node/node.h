@@ -425,15 +425,15 @@ static inline u64 dstb_node_capacity(const struct dstb_geometry *geo, u64 size)
 }
 
 /*
- * Like dstb_node_capacity(), but leaves room for the table of sums. A large volume leaves at least
- * a thousandth, which a replacement may lack.
+ * Like dstb_node_capacity(), but a large volume leaves a thousandth, which a replacement may lack.
+ * Unless the fit is @tight, there is also room for the table of sums.
  */
-static inline u64 dstb_node_safe_capacity(const struct dstb_geometry *geo, u64 size)
+static inline u64 dstb_node_safe_capacity(const struct dstb_geometry *geo, u64 size, bool tight)
 {
 	u64 margin = geo->data_offset == DST_DISK_META_SECTORS ? 0 : div_u64(size, 1000);
 	u64 most = dstb_node_capacity(geo, size - margin);
 
-	while (most && dstb_geometry_disk_sectors(geo, most) > size)
+	while (!tight && most && dstb_geometry_disk_sectors(geo, most) > size)
 		most -= DSTB_ALIGN_SECTORS;
 	return most;
 }

@@ -89,7 +89,7 @@ static int set_data_size(struct dstb_change *c)
 		largest = max(largest, set->nodes[i]->data_sectors);
 	if (!c->joins->config.witness)
 		c->joins->data_sectors = clamp(largest,
-					       dstb_node_safe_capacity(&set->map.geo, size),
+					       dstb_node_safe_capacity(&set->map.geo, size, false),
 					       dstb_node_capacity(&set->map.geo, size));
 	if (c->joins->config.witness ? size >= dstb_node_min_size(c->joins) :
 				       c->joins->data_sectors >> set->map.geo.shift)

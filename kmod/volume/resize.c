@@ -135,6 +135,13 @@ static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	return err;
 }
 
+/* With z->fit, the size of the data area follows from that of the volume. */
+static u64 room_on(const struct resize *z, const struct dstb_node *node)
+{
+	return dstb_node_safe_capacity(&node->set->map.geo, READ_ONCE(node->ep->disk.size),
+				       z->fit || (z->capacity && !z->c.vol->sums.on));
+}
+
 /* Gives no node more slots than the volume has extents, unless a later one is in use. */
 static void fit_sizes(struct resize *z)
 {
@@ -173,8 +180,7 @@ static int measure_all(struct resize *z)
 		err = dstb_node_is_up(set->nodes[i]) ? measure(set->nodes[i], z->c.errmsg) : 0;
 		if (err)
 			return err;
-		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
-						      READ_ONCE(set->nodes[i]->ep->disk.size));
+		z->sizes[i] = room_on(z, set->nodes[i]);
 		smallest = min(smallest, z->sizes[i]);
 	}
 	for (i = 0; i < set->nr_data; i++) {
@@ -242,8 +248,7 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 				   "the volume can't grow beyond %llu MiB",
 				   dstb_mib(set->map.geo.capacity));
 	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
-		if (dstb_node_safe_capacity(geo, READ_ONCE(set->nodes[i]->ep->disk.size)) >>
-		    geo->shift <= set->map.geo.nr_extents)
+		if (room_on(z, set->nodes[i]) >> geo->shift <= set->map.geo.nr_extents)
 			return dstb_error(z->c.errmsg, -ENOSPC,
 					  "node %u has no unused space. Enlarge its disk first",
 					  set->nodes[i]->number);
