@@ -23,8 +23,9 @@ static bool has_trouble(const struct dstb_node *node)
 /* Returns true if the volume is not healthy, for a reason that no state of a node shows. */
 static bool has_data_trouble(struct dstb_volume *vol)
 {
-	return READ_ONCE(vol->wi.failures[READ].nr) || READ_ONCE(vol->wi.failures[WRITE].nr) ||
-	       READ_ONCE(vol->wi.lost.nr) || READ_ONCE(vol->set.map.nr_lost) ||
+	return READ_ONCE(vol->damage.failures[READ].nr) ||
+	       READ_ONCE(vol->damage.failures[WRITE].nr) ||
+	       READ_ONCE(vol->damage.lost.nr) || READ_ONCE(vol->set.map.nr_lost) ||
 	       dstb_nodes_lost_writes(&vol->set) || dstb_journal_trouble(vol->path.parity);
 }
 

@@ -50,12 +50,13 @@ static void put_block(struct listing *list, enum dst_range_kind kind,
 static void put_blocks(struct listing *list, struct dstb_write_intent *wi)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
+	struct dstb_lost *lost = &wi->damage->lost;
 	u64 first, at = 0;
 	u32 i;
 
 	while (!list->full && dstb_erasures_next(wi, &at, &first))
 		put_block(list, DST_RANGE_KIND_LOST, geo, first);
-	for (at = DST_DISK_MISMATCHED; READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at);
+	for (at = DST_DISK_MISMATCHED; READ_ONCE(lost->nr) && dstb_lost_next(lost, &at);
 	     at += DST_DISK_ROW)
 		for (i = 0; i < geo->data; i++)
 			put_block(list, DST_RANGE_KIND_DIFFER, geo,
@@ -67,12 +68,13 @@ static void put_sectors(struct listing *list, enum dst_range_kind kind,
 {
 	u64 base = kind == DST_RANGE_KIND_DIFFER ? DST_DISK_MISMATCHED : 0, at = base, first, nr;
 	const struct dstb_geometry *geo = &wi->set->map.geo;
+	struct dstb_lost *lost = &wi->damage->lost;
 
-	while (!list->full && READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
+	while (!list->full && READ_ONCE(lost->nr) && dstb_lost_next(lost, &at)) {
 		first = dstb_sector_of(geo, at - base);
 		/* With several columns, the next chunk of an extent is elsewhere in the volume. */
 		for (nr = 1, at++; dstb_sector_of(geo, at - base) == first + nr; nr++, at++)
-			if (!dstb_lost_has(&wi->lost, at, 1))
+			if (!dstb_lost_has(lost, at, 1))
 				break;
 		put_range(list, kind, first, nr);
 	}

@@ -564,7 +564,7 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 /* Puts the size and the start of the ranges in which reads or writes have failed. */
 static int put_failures(struct sk_buff *skb, struct dstb_volume *vol, int rw, int size, int offset)
 {
-	u64 first, total = dstb_failures_count(&vol->wi.failures[rw], &first);
+	u64 first, total = dstb_failures_count(&vol->damage.failures[rw], &first);
 
 	return dstb_netlink_put_bytes(skb, size, total) ?:
 	       dstb_netlink_put_bytes(skb, offset, dstb_failure_sector(&vol->set.map.geo, first));
@@ -587,7 +587,7 @@ static u64 count_unverified(const struct dstb_volume *vol, const struct dstb_scr
 /* Returns the lost sectors as the user of the volume counts them. */
 static struct dstb_lost_summary summarize_lost(struct dstb_volume *vol)
 {
-	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->wi.lost);
+	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->damage.lost);
 	const struct dstb_geometry *geo = &vol->set.map.geo;
 
 	if (dstb_has_parity(geo))
@@ -614,7 +614,7 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_lost_summary lost = summarize_lost(vol);
 	struct dstb_scrub_status scrub;
-	u64 first, known = lost.total + dstb_failures_count(&vol->wi.failures[READ], &first);
+	u64 first, known = lost.total + dstb_failures_count(&vol->damage.failures[READ], &first);
 
 	dstb_resync_status(vol->members.sync, &scrub);
 	count_as_sectors(&vol->set.map.geo, &scrub);

@@ -175,7 +175,7 @@ static inline bool dstb_leg_is_choice(const struct dstb_leg *leg)
 /* Returns true if a read has a sector that no copy can return. */
 static inline bool dstb_read_is_lost(const struct dstb_io *io)
 {
-	return dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors);
+	return dstb_lost_has(&io->path->wi->damage->lost, io->address, io->req.nr_sectors);
 }
 
 /**
@@ -256,7 +256,7 @@ static inline blk_status_t dstb_io_write_failed(struct dstb_io_path *path, u64 a
 {
 	/* The node shows that it is full. */
 	if (status != BLK_STS_NOSPC)
-		dstb_failures_add(&path->wi->failures[WRITE], address, nr_sectors);
+		dstb_failures_add(&path->wi->damage->failures[WRITE], address, nr_sectors);
 	return status;
 }
 

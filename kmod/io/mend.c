@@ -68,11 +68,11 @@ bool dstb_block_is_exempt(struct dstb_write_intent *wi, u64 address)
 	bool is_lost = false;
 
 	return dstb_sector_of(geo, address) >= geo->capacity ||
-	       (READ_ONCE(wi->lost.nr) &&
-		(dstb_lost_measure(&wi->lost, address, BLOCK, &is_lost) < BLOCK || is_lost));
+	       (READ_ONCE(wi->damage->lost.nr) &&
+		(dstb_lost_measure(&wi->damage->lost, address, BLOCK, &is_lost) < BLOCK || is_lost));
 }
 
-/* Lists a block that no copy has right, as far as the list has room (C15). No write can reach it. */
+/* Lists a block that no copy has right, if the list has room (C15). No write can reach it. */
 void dstb_block_lose(struct dstb_write_intent *wi, u64 address)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
@@ -83,7 +83,7 @@ void dstb_block_lose(struct dstb_write_intent *wi, u64 address)
 			   wi->set->client.name, sector, sector + len - 1);
 	for (at = 0; at < len; at += geo->block_size >> SECTOR_SHIFT)
 		if (!dstb_suspect_add_lost(wi, address + at, DST_DISK_KEPT_OLD))
-			dstb_failures_add(&wi->failures[READ], address, len);
+			dstb_failures_add(&wi->damage->failures[READ], address, len);
 	dstb_nodes_kick_commit(wi->set);
 }
 

@@ -175,7 +175,7 @@ static noinline void read_failed(struct dstb_io *io)
 		begin_part(io, block);
 		return;
 	}
-	dstb_failures_add(&wi->failures[READ], io->address, io->req.nr_sectors);
+	dstb_failures_add(&wi->damage->failures[READ], io->address, io->req.nr_sectors);
 	/*
 	 * With several copies, the repair marks the extent as suspect. With one copy it is marked
 	 * here, and the watch wakes the worker when the failed read is due for a recheck.
@@ -255,8 +255,8 @@ void dstb_read_go(struct dstb_io *io)
 	struct dstb_leg *leg = &io->legs[0];
 
 	/* A healthy single copy leaves no choice. */
-	if (unlikely(io->req.nr_legs > 1 || io->status || READ_ONCE(io->path->wi->lost.nr) ||
-		     !dstb_node_serves_all(leg->node))) {
+	if (unlikely(io->req.nr_legs > 1 || io->status ||
+		     READ_ONCE(io->path->wi->damage->lost.nr) || !dstb_node_serves_all(leg->node))) {
 		choose_and_start(io);
 		return;
 	}

@@ -336,7 +336,7 @@ static bool needs_commit(const struct dstb_io *io)
 {
 	return missed_a_copy(io) ||
 	       (!io->flush &&
-		dstb_lost_written(&io->path->wi->lost, io->address, io->req.nr_sectors));
+		dstb_lost_written(&io->path->wi->damage->lost, io->address, io->req.nr_sectors));
 }
 
 /*

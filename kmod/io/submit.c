@@ -192,7 +192,8 @@ static noinline void limit_discard(const struct dstb_io_path *path, struct fragm
 	}
 	/* Zeroes have no FUA, and no user flushes a shared volume. A power loss would undo them. */
 	if (path->set->write_through &&
-	    !dstb_lost_awaits_write(&path->wi->lost, fragment->address, fragment->nr_sectors))
+	    !dstb_lost_awaits_write(&path->wi->damage->lost, fragment->address,
+				    fragment->nr_sectors))
 		fragment->entry = NULL;
 }
 
@@ -415,7 +416,8 @@ static __always_inline bool prepare_sums(struct dstb_io_path *path, const struct
 		fragment->sums = dstb_page_get(path->wi->sums, fragment->address, 0);
 	if (!fragment->sums || bio_op(bio) != REQ_OP_WRITE)
 		return fragment->sums;
-	fragment->copy = dstb_write_copy_new(path, fragment->address, &fragment->nr_sectors, nowait);
+	fragment->copy = dstb_write_copy_new(path, fragment->address, &fragment->nr_sectors,
+					     nowait);
 	return fragment->copy;
 }
 

@@ -102,8 +102,9 @@ u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 subextents
 	const struct dstb_geometry *geo = &path->set->map.geo;
 	u32 left;
 
-	for (left = READ_ONCE(path->wi->lost.nr) ? subextents : 0; left; left &= left - 1)
-		if (dstb_lost_has(&path->wi->lost, dstb_subextent_address(geo, extent, __ffs(left)),
+	for (left = READ_ONCE(path->wi->damage->lost.nr) ? subextents : 0; left; left &= left - 1)
+		if (dstb_lost_has(&path->wi->damage->lost,
+				  dstb_subextent_address(geo, extent, __ffs(left)),
 				  dstb_subextents_sectors(geo, 1)))
 			subextents &= ~BIT(__ffs(left));
 	return subextents;

@@ -21,7 +21,7 @@ static bool lost_meanwhile(const struct dstb_io *io)
 	if (likely(atomic_read(&io->path->set->losses) == READ_ONCE(io->losses)))
 		return false;
 	return (io->req.nr_legs > 1 && !(io->req.opf & REQ_FUA)) ||
-	       dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors) ||
+	       dstb_lost_has(&io->path->wi->damage->lost, io->address, io->req.nr_sectors) ||
 	       dstb_mismatch_has(io->path->wi, io->address, io->req.nr_sectors);
 }
 
@@ -206,7 +206,7 @@ static bool went_well(const struct dstb_io *io)
 		if (io->legs[i].state != LEG_DONE || !dstb_node_in_sync(io->legs[i].node))
 			return false;
 	return !io->status && atomic_read(&path->set->losses) == READ_ONCE(io->losses) &&
-	       !READ_ONCE(path->wi->lost.nr) && !dstb_io_lacks_copies(path);
+	       !READ_ONCE(path->wi->damage->lost.nr) && !dstb_io_lacks_copies(path);
 }
 
 /* Goes on with a write that has followed its bit, when that is on the disks. */

@@ -76,7 +76,8 @@ struct bio *dstb_write_copy_new(struct dstb_io_path *path, u64 address, u32 *nr_
 				bool nowait)
 {
 	u32 offset = address % DST_DISK_SUM_BLOCK << SECTOR_SHIFT;
-	struct write_copy *copy = copy_new(offset, *nr_sectors << SECTOR_SHIFT, GFP_OPTIONAL, false);
+	struct write_copy *copy = copy_new(offset, *nr_sectors << SECTOR_SHIFT, GFP_OPTIONAL,
+					   false);
 
 	if (likely(copy) || nowait)
 		return copy ? &copy->bio : NULL;

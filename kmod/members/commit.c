@@ -156,10 +156,11 @@ static void flush_lost(struct dstb_members *members)
 {
 	bool flushed = dstb_write_intent_flush(members->wi, NULL) || !is_unflushed(members->set);
 
-	if (dstb_lost_note_cache_losses(&members->wi->lost, atomic_read(&members->set->losses)))
+	if (dstb_lost_note_cache_losses(&members->wi->damage->lost,
+					atomic_read(&members->set->losses)))
 		dstb_io_release_parked(members->path);
 	else if (flushed)
-		dstb_lost_flushed(&members->wi->lost);
+		dstb_lost_flushed(&members->wi->damage->lost);
 	else
 		dstb_meta_later(&members->commit_work, HZ);
 }
@@ -171,7 +172,7 @@ void dstb_commit_work_fn(void *arg)
 
 	if (dstb_write_intent_check_flush(members->wi))
 		dstb_meta_later(&members->commit_work, HZ);
-	if (dstb_lost_begin_flush(&members->wi->lost))
+	if (dstb_lost_begin_flush(&members->wi->damage->lost))
 		flush_lost(members);
 	dstb_description_note_tail(members);
 	dstb_commit(members);

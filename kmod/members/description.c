@@ -59,7 +59,7 @@ void dstb_description_update(struct dstb_members *members)
 	note_roles(members);
 	if (dstb_mismatch_update_sector_holders(members->wi) && set->started)
 		dstb_meta_later(&members->commit_work, HZ);
-	dstb_lost_store(&members->wi->lost, super);
+	dstb_lost_store(&members->wi->damage->lost, super);
 	/* After the list, so that no mismatch is stored without its warning. */
 	dstb_resync_status(members->sync, &scrub);
 	super->scrub = scrub.last;
@@ -165,7 +165,7 @@ bool dstb_description_committed(struct dstb_members *members)
 		wake_up_var(&members->stored);
 	}
 	dstb_journal_committed(members->path->parity, &members->super->journal);
-	return dstb_lost_committed(&members->wi->lost, members->super);
+	return dstb_lost_committed(&members->wi->damage->lost, members->super);
 }
 
 /* Asks for a record although nothing differs, to store the latest bitmap sequence numbers. */

@@ -158,7 +158,7 @@ int dstb_member_init_regions(struct dstb_members *members)
 	members->wi->sums->ops = &sums_ops;
 	return dstb_map_io_track(members) ?: dstb_sums_init(members->wi->sums, members->super) ?:
 	       dstb_write_intent_init(members->wi) ?:
-	       dstb_lost_init(&members->wi->lost, members->super) ?:
+	       dstb_damage_init(members->wi->damage, members->super) ?:
 	       dstb_parity_init(members->path, &parity_ops, &members->super->journal) ?:
 	       dstb_resync_init(&members->sync, members->path, &sync_ops, &members->super->scrub);
 }
@@ -239,6 +239,7 @@ void dstb_member_exit(struct dstb_members *members)
 	dstb_parity_exit(members->path->parity);
 	dstb_sums_exit(members->wi->sums);
 	dstb_write_intent_exit(members->wi);
+	dstb_damage_exit(members->wi->damage);
 	dstb_super_exit(members);
 	dstb_map_io_exit(members);
 }

@@ -339,7 +339,7 @@ static void measure_link(struct dstb_node *node)
 /* No other copy has a lost sector, so reads still try this disk for it. */
 static bool may_have_last_copy(const struct dstb_node *node)
 {
-	return READ_ONCE(dstb_members_of(node->set)->wi->lost.nr) ||
+	return READ_ONCE(dstb_members_of(node->set)->wi->damage->lost.nr) ||
 	       !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
@@ -420,8 +420,8 @@ void dstb_watch_work_fn(struct work_struct *work)
 	struct dstb_members *members =
 		container_of(to_delayed_work(work), struct dstb_members, watch_work);
 	struct dstb_node *node;
-	bool recheck = dstb_failures_are_due(&members->wi->failures[READ]) ||
-		       dstb_failures_are_due(&members->wi->failures[WRITE]);
+	bool recheck = dstb_failures_are_due(&members->wi->damage->failures[READ]) ||
+		       dstb_failures_are_due(&members->wi->damage->failures[WRITE]);
 	unsigned long delay = HZ;
 	u32 aborted = 0, i;
 

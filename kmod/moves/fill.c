@@ -523,7 +523,7 @@ static void attribute_errors(struct dstb_fill *fill, bool alone)
 		return;
 	for (left = fill->subextents[0]; left; left &= left - 1) {
 		address = dstb_subextent_address(geo, s->extent, __ffs(left));
-		dstb_failures_add(&fill->members->wi->failures[WRITE],
+		dstb_failures_add(&fill->members->wi->damage->failures[WRITE],
 				  dstb_failure_at(geo, address, 0),
 				  dstb_subextents_sectors(geo, 1) * dstb_holders_needed(geo));
 	}
@@ -540,7 +540,8 @@ static void sum_batch(struct dstb_fill *fill)
 		extent = fill->switches[i].extent;
 		for (left = fill->switches[i].err ? 0 : fill->subextents[i]; left; left &= left - 1)
 			for (shard = 0; shard < dstb_nr_shards(geo); shard++)
-				dstb_sums_set(sums, dstb_subextent_address(geo, extent, __ffs(left)),
+				dstb_sums_set(sums,
+					      dstb_subextent_address(geo, extent, __ffs(left)),
 					      shard, dstb_subextents_sectors(geo, 1),
 					      dstb_first_write_data_find(fill->payload, extent,
 									 __ffs(left)));

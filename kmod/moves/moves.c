@@ -94,7 +94,7 @@ static void reverify(struct dstb_members *members)
 	if (!needs_healing(members->set) &&
 	    time_before(jiffies, READ_ONCE(members->sync->verified) + 60 * MINUTE))
 		return;
-	WRITE_ONCE(members->wi->reverify, true);
+	WRITE_ONCE(members->wi->damage->reverify, true);
 	dstb_resync_kick(members->sync);
 }
 
@@ -197,7 +197,7 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 void dstb_moves_start(struct dstb_moves *moves)
 {
 	request_due_work(moves);
-	if (READ_ONCE(moves->members->wi->reverify))
+	if (READ_ONCE(moves->members->wi->damage->reverify))
 		dstb_resync_kick(moves->members->sync);
 	if (dstb_pass_is_owed(moves)) {
 		/* Its last batch has left slots, or has begun to fill some. */

@@ -149,7 +149,7 @@ static bool may_overwrite(struct dstb_write_intent *wi, const struct dstb_node *
 
 	return dstb_node_gets_writes(node, nr) && !test_bit(nr, wi->unclean) &&
 	       !dstb_suspect_needs_holder(wi, dstb_region_extent(wi, nr), node->index) &&
-	       !dstb_lost_has(&wi->lost, address, nr_sectors);
+	       !dstb_lost_has(&wi->damage->lost, address, nr_sectors);
 }
 
 /* Lets the worker use a copier by itself. */
@@ -212,7 +212,7 @@ static bool overwrite(struct dstb_moves *moves, struct dstb_node *node,
 		return true;
 	offset = dstb_slot_sector(geo, dstb_slot(node->index, index)) -
 		 dstb_extent_sectors(geo, extent);
-	if (dstb_lost_has(&moves->members->wi->lost, read.sector - offset, read.nr_sectors))
+	if (dstb_lost_has(&moves->members->wi->damage->lost, read.sector - offset, read.nr_sectors))
 		return true;
 	if (!lock_extent(moves, extent))
 		return false;
@@ -273,7 +273,8 @@ static bool can_read(struct dstb_moves *moves, u64 address, u32 shard, u32 nr_se
 	/* Only a whole block can be verified. */
 	if (wi->sums->on && dstb_splits_block(address, nr_sectors) &&
 	    !dstb_block_is_exempt(wi, round_down(address, DSTB_PART))) {
-		nr_sectors = round_up(address + nr_sectors, DSTB_PART) - round_down(address, DSTB_PART);
+		nr_sectors = round_up(address + nr_sectors, DSTB_PART) -
+			round_down(address, DSTB_PART);
 		address = round_down(address, DSTB_PART);
 	}
 	copier = copier_for(moves, address, nr_sectors);
@@ -349,7 +350,7 @@ static bool check_range(struct dstb_moves *moves, int rw, struct dstb_failure *r
 /* One range that still fails keeps the alert up. So the others wait for the next turn. */
 static void check_failures(struct dstb_moves *moves, int rw)
 {
-	struct dstb_failures *failures = &moves->members->wi->failures[rw];
+	struct dstb_failures *failures = &moves->members->wi->damage->failures[rw];
 	unsigned long began = jiffies;
 	struct dstb_failure range;
 	bool works = true;
@@ -364,7 +365,7 @@ static void check_failures(struct dstb_moves *moves, int rw)
 	}
 	/* Verify the suspect extents again: that clears them, or finds the next bad sector. */
 	if (works && rw == READ)
-		WRITE_ONCE(moves->members->wi->reverify, true);
+		WRITE_ONCE(moves->members->wi->damage->reverify, true);
 	WRITE_ONCE(failures->due, jiffies + max(DSTB_RECHECK, SHARE * (jiffies - began)));
 }
 
@@ -388,7 +389,7 @@ static enum dstb_step recheck_step(struct dstb_sync *sync)
 	for (i = 0; i < set->nr_data; i++)
 		repair_unanswered(moves, set->nodes[i]);
 	for (i = READ; i <= WRITE; i++)
-		if (dstb_failures_are_due(&moves->members->wi->failures[i]))
+		if (dstb_failures_are_due(&moves->members->wi->damage->failures[i]))
 			check_failures(moves, i);
 	return DSTB_STEP_DONE;
 }

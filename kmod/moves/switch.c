@@ -58,7 +58,8 @@ static u32 needs_bits(const struct dstb_switching *sw, const struct dstb_switch 
 	dstb_map_get(&set->map, s->extent, &from);
 	return dstb_core_switch_needs_bits(set->core, &from, &s->to) |
 	       (!sw->has_sums &&
-		dstb_sums_cover(sw->members->wi->sums, dstb_extent_sectors(&set->map.geo, s->extent)) ?
+		dstb_sums_cover(sw->members->wi->sums,
+				dstb_extent_sectors(&set->map.geo, s->extent)) ?
 		s->to.written & ~from.written : 0);
 }
 

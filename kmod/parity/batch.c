@@ -120,8 +120,8 @@ static int read_error(struct dstb_rows *s, const struct dstb_io *io)
 		if (dstb_erased_shards(wi, part.row->address) & BIT(part.shard) ||
 		    (flags & DST_DISK_EXTENT_LOST && !part.row->bad))
 			return -ENODATA;
-		dstb_failures_add(&wi->failures[READ], round_down(part.sector, DST_DISK_ROW),
-				  DST_DISK_ROW);
+		dstb_failures_add(&wi->damage->failures[READ],
+				  round_down(part.sector, DST_DISK_ROW), DST_DISK_ROW);
 		return err;
 	}
 	return 0;

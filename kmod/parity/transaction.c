@@ -225,7 +225,7 @@ int dstb_transaction_end_mismatches(struct dstb_parity_worker *worker)
 
 	dstb_for_each_row(&worker->data) {
 		if (!row->want ||
-		    !dstb_lost_has(&wi->lost, DST_DISK_MISMATCHED + row->address,
+		    !dstb_lost_has(&wi->damage->lost, DST_DISK_MISMATCHED + row->address,
 				   DST_DISK_ROW))
 			continue;
 		dstb_mismatch_end(wi, row->address, DST_DISK_ROW);

@@ -9,8 +9,8 @@ static bool is_listed(struct dstb_write_intent *wi, u64 address, u32 shard)
 {
 	bool listed = false;
 
-	if (READ_ONCE(wi->lost.nr))
-		dstb_lost_measure(&wi->lost, dstb_erasure(address, shard), 1, &listed);
+	if (READ_ONCE(wi->damage->lost.nr))
+		dstb_lost_measure(&wi->damage->lost, dstb_erasure(address, shard), 1, &listed);
 	return listed;
 }
 
@@ -34,7 +34,8 @@ bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, 
 
 	if (!is_listed(wi, address, shard))
 		return false;
-	kept = dstb_lost_kept(&wi->lost, dstb_erasure(address, shard), 1, dstb_node_id(node));
+	kept = dstb_lost_kept(&wi->damage->lost, dstb_erasure(address, shard), 1,
+			      dstb_node_id(node));
 	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
 }
 
@@ -43,8 +44,8 @@ bool dstb_row_is_mismatched(struct dstb_write_intent *wi, u64 address)
 {
 	bool listed = false;
 
-	if (READ_ONCE(wi->lost.nr))
-		dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address, 1, &listed);
+	if (READ_ONCE(wi->damage->lost.nr))
+		dstb_lost_measure(&wi->damage->lost, DST_DISK_MISMATCHED + address, 1, &listed);
 	return listed;
 }
 
@@ -53,7 +54,7 @@ bool dstb_row_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node
 {
 	bool keeps = false;
 
-	if (READ_ONCE(wi->lost.nr))
+	if (READ_ONCE(wi->damage->lost.nr))
 		dstb_mismatch_run(wi, node, address, 1, &keeps);
 	return keeps;
 }
@@ -88,15 +89,15 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 				dstb_sector_holder(dstb_node_id(node),
 						   find_kept(wi, node, address, shard));
 	}
-	if (dstb_lost_prepare(&wi->lost) ||
-	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_ROW) - 1) << low,
+	if (dstb_lost_prepare(&wi->damage->lost) ||
+	    !dstb_lost_add(&wi->damage->lost, erasure - low, (BIT_ULL(DST_DISK_ROW) - 1) << low,
 			   &sector_holders, wi->set->nr_nodes))
 		return false;
 	/* The rows of an entry share its sector holders. So keep only those that fit all rows. */
 	for (i = 0; i < sector_holders.nr; i++)
 		sector_holders.all[i] =
 			dstb_sector_holder(sector_holders.all[i], DST_DISK_KEPT_NOTHING);
-	dstb_lost_set_holders(&wi->lost, erasure, &sector_holders);
+	dstb_lost_set_holders(&wi->damage->lost, erasure, &sector_holders);
 	return true;
 }
 
@@ -161,7 +162,7 @@ void dstb_erasures_end(struct dstb_write_intent *wi, u64 address, unsigned long 
 
 	shards &= dstb_erased_shards(wi, address);
 	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
-		dstb_lost_drop(&wi->lost, dstb_erasure(address, shard), DST_DISK_ROW);
+		dstb_lost_drop(&wi->damage->lost, dstb_erasure(address, shard), DST_DISK_ROW);
 	if (shards)
 		dstb_nodes_kick_commit(wi->set);
 }
@@ -179,7 +180,7 @@ bool dstb_erasures_next(struct dstb_write_intent *wi, u64 *cursor, u64 *sector)
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u32 shard;
 
-	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, cursor)) {
+	while (READ_ONCE(wi->damage->lost.nr) && dstb_lost_next(&wi->damage->lost, cursor)) {
 		shard = dstb_erasure_shard(*cursor);
 		*sector = dstb_sector_in(geo, dstb_erasure_address(*cursor), shard);
 		*cursor += DST_DISK_ROW;

@@ -23,7 +23,8 @@ static inline bool dstb_lost_is_full(const struct dstb_write_intent *wi)
 {
 	u32 most = dstb_disk_max_lost(READ_ONCE(wi->set->nr_nodes));
 
-	return READ_ONCE(wi->lost.nr) >= most - (dstb_has_parity(&wi->set->map.geo) ? most / 4 : 0);
+	return READ_ONCE(wi->damage->lost.nr) >=
+	       most - (dstb_has_parity(&wi->set->map.geo) ? most / 4 : 0);
 }
 
 /* Returns false if no shard has an erasure in @nr addresses. Any context. */
@@ -31,7 +32,7 @@ static inline bool dstb_erasures_near(struct dstb_write_intent *wi, u64 address,
 {
 	u32 low = address % DST_DISK_LOST_SECTORS;
 
-	return dstb_lost_has(&wi->lost, dstb_erasure(address - low, 0),
+	return dstb_lost_has(&wi->damage->lost, dstb_erasure(address - low, 0),
 			     dstb_erasures_span(low + nr));
 }
 
@@ -40,15 +41,15 @@ static inline u32 dstb_lost_run(struct dstb_write_intent *wi, u64 address, u32 s
 				bool *is_lost)
 {
 	if (!dstb_has_parity(&wi->set->map.geo) || !dstb_erasures_near(wi, address, nr))
-		return dstb_lost_measure(&wi->lost, address, nr, is_lost);
+		return dstb_lost_measure(&wi->damage->lost, address, nr, is_lost);
 	nr = min_t(u32, nr, DST_DISK_LOST_SECTORS - address % DST_DISK_LOST_SECTORS);
-	return dstb_lost_measure(&wi->lost, dstb_erasure(address, shard), nr, is_lost);
+	return dstb_lost_measure(&wi->damage->lost, dstb_erasure(address, shard), nr, is_lost);
 }
 
 /* Lets the next record leave out the erasures of whole subextents. Any context. */
 static inline void dstb_erasures_drop(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
-	dstb_lost_drop(&wi->lost, dstb_erasure(address, 0), dstb_erasures_span(nr));
+	dstb_lost_drop(&wi->damage->lost, dstb_erasure(address, 0), dstb_erasures_span(nr));
 }
 
 /* Like dstb_erasures_drop(), for all rows from @address on. */
@@ -56,13 +57,14 @@ static inline void dstb_erasures_drop_from(struct dstb_write_intent *wi, u64 add
 {
 	u64 first = dstb_erasure(address, 0);
 
-	dstb_lost_drop(&wi->lost, first, DST_DISK_MISMATCHED - first);
+	dstb_lost_drop(&wi->damage->lost, first, DST_DISK_MISMATCHED - first);
 }
 
 /* A node whose disk was rolled back, or has diverged, is no sector holder. Process context. */
 static inline void dstb_erasures_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
 {
-	dstb_lost_pass(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node), true);
+	dstb_lost_pass(&wi->damage->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node),
+		       true);
 }
 
 bool dstb_row_is_mismatched(struct dstb_write_intent *wi, u64 address);

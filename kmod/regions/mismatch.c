@@ -19,7 +19,7 @@
 u32 dstb_mismatch_run(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 		      u32 nr, bool *keeps)
 {
-	nr = dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address, nr, keeps);
+	nr = dstb_lost_measure(&wi->damage->lost, DST_DISK_MISMATCHED + address, nr, keeps);
 	*keeps = *keeps && dstb_node_kept(wi, node, DST_DISK_MISMATCHED + address, nr);
 	return nr;
 }
@@ -36,7 +36,7 @@ bool dstb_mismatch_has_overflow(const struct dstb_write_intent *wi, u64 address)
 bool dstb_mismatch_has(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
 	return dstb_mismatch_has_overflow(wi, address) ||
-	       dstb_lost_has(&wi->lost, DST_DISK_MISMATCHED + address, nr);
+	       dstb_lost_has(&wi->damage->lost, DST_DISK_MISMATCHED + address, nr);
 }
 
 /* Returns true if a resync of the locked region @nr would give a node a mismatched version. */
@@ -50,8 +50,8 @@ bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node 
 		return false;
 	if (dstb_mismatch_has_overflow(wi, address))
 		return true;
-	for (; READ_ONCE(wi->lost.nr) && address < end; address += len) {
-		len = dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address,
+	for (; READ_ONCE(wi->damage->lost.nr) && address < end; address += len) {
+		len = dstb_lost_measure(&wi->damage->lost, DST_DISK_MISMATCHED + address,
 					min_t(u64, end - address, INT_MAX), &mismatched);
 		if (mismatched && !dstb_node_kept(wi, node, DST_DISK_MISMATCHED + address, len))
 			return true;
@@ -83,7 +83,7 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 	/* Without a bit, the holders that are away have missed no write either. */
 	if (!test_bit(dstb_write_intent_region(wi, address), wi->bits))
 		legs = BIT(place->nr_legs) - 1;
-	dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
+	dstb_lost_measure(&wi->damage->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
 	for (i = 0; i < place->nr_legs; i++) {
 		node = wi->set->nodes[place->legs[i].node];
 		/* An entry has one list of sector holders, and this node may lack the block. */
@@ -93,9 +93,9 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 			sector_holders.all[sector_holders.nr++] =
 				dstb_sector_holder(dstb_node_id(node), DST_DISK_KEPT_CURRENT);
 	}
-	return !dstb_lost_prepare(&wi->lost) &&
-	       dstb_lost_add(&wi->lost, first, (BIT_ULL(nr) - 1) << address % SPAN, &sector_holders,
-			     wi->set->nr_nodes) &&
+	return !dstb_lost_prepare(&wi->damage->lost) &&
+	       dstb_lost_add(&wi->damage->lost, first, (BIT_ULL(nr) - 1) << address % SPAN,
+			     &sector_holders, wi->set->nr_nodes) &&
 	       (sector_holders.nr <= DST_DISK_SECTOR_HOLDERS || dstb_has_parity(geo));
 }
 
@@ -156,9 +156,9 @@ bool dstb_mismatch_update_sector_holders(struct dstb_write_intent *wi)
 	u64 at = DST_DISK_MISMATCHED;
 	bool more = false;
 
-	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
+	while (READ_ONCE(wi->damage->lost.nr) && dstb_lost_next(&wi->damage->lost, &at)) {
 		more |= find_holders(wi, at - DST_DISK_MISMATCHED, &holders);
-		dstb_lost_set_holders(&wi->lost, at, &holders);
+		dstb_lost_set_holders(&wi->damage->lost, at, &holders);
 		at = round_down(at, SPAN) + SPAN;
 	}
 	return more;
@@ -167,12 +167,12 @@ bool dstb_mismatch_update_sector_holders(struct dstb_write_intent *wi)
 /* Takes @nr sectors out of the list of mismatched ones, with the next record. Any context. */
 void dstb_mismatch_end(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
-	dstb_lost_drop(&wi->lost, DST_DISK_MISMATCHED + address, nr);
+	dstb_lost_drop(&wi->damage->lost, DST_DISK_MISMATCHED + address, nr);
 }
 
 /* A node whose disk was rolled back, or has diverged, may have any old version. Process context. */
 void dstb_mismatch_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
 {
-	dstb_lost_pass(&wi->lost, DST_DISK_MISMATCHED, DST_DISK_MISMATCHED, dstb_node_id(node),
-		       true);
+	dstb_lost_pass(&wi->damage->lost, DST_DISK_MISMATCHED, DST_DISK_MISMATCHED,
+		       dstb_node_id(node), true);
 }

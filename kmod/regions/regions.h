@@ -13,9 +13,8 @@
 #include <linux/wait.h>
 
 #include "node/meta_io.h"
-#include "regions/failures.h"
+#include "damage/damage.h"
 #include "regions/extent_lock.h"
-#include "regions/lost.h"
 #include "sums/sums.h"
 
 /**
@@ -196,6 +195,7 @@ struct dstb_stripes {
  * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
  * @sums:	the checksums of the volume
+ * @damage:	its damage
  * @ops:	callbacks to the owner
  * @bits:	the bits that are on the holders of their regions, or are being written
  * @nr_regions:	number of regions
@@ -231,16 +231,12 @@ struct dstb_stripes {
  * @wait:	the resync waits here for extent locks, and for the writes in the region that it
  *		locks
  * @locks:	the extent locks
- * @lost:	sectors that no copy can read
- * @verify:	locks.array.to_verify has a new bit
- * @reverify:	the extents that the map calls suspect are to be verified again
- * @verifying:	1 + the suspect extent that is being verified, or 0
- * @failures:	where requests have failed, for READ and WRITE: dstb_failure_at()
  * @map:	state of bitmap.c
  */
 struct dstb_write_intent {
 	struct dstb_node_set *set;
 	struct dstb_sums *sums;
+	struct dstb_damage *damage;
 	const struct dstb_write_intent_ops *ops;
 	unsigned long *bits;
 	u32 nr_regions;
@@ -275,11 +271,6 @@ struct dstb_write_intent {
 	bool sweep;
 	wait_queue_head_t wait;
 	struct dstb_extent_locks locks;
-	struct dstb_lost lost;
-	bool verify;
-	bool reverify;
-	u32 verifying;
-	struct dstb_failures failures[2];
 	struct dstb_bitmap *map;
 };
 
@@ -342,18 +333,6 @@ static inline void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_
 	WRITE_ONCE(wi->nr_regions, nr_regions);
 }
 
-/* Returns what wi->failures has for an address of a shard. With parity, that is a sector. */
-static inline u64 dstb_failure_at(const struct dstb_geometry *geo, u64 address, u32 shard)
-{
-	return dstb_has_parity(geo) ? dstb_sector_in(geo, address, shard) : address;
-}
-
-/* Returns the sector of the volume for a place in wi->failures. */
-static inline u64 dstb_failure_sector(const struct dstb_geometry *geo, u64 failure)
-{
-	return dstb_has_parity(geo) ? failure : dstb_sector_of(geo, failure);
-}
-
 static inline u64 dstb_node_id(const struct dstb_node *node)
 {
 	return dstb_disk_id(node->disk.uuid.b);
@@ -411,7 +390,7 @@ void dstb_mismatch_exclude(struct dstb_write_intent *wi, const struct dstb_node 
 static inline enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi,
 						const struct dstb_node *node, u64 address, u64 nr)
 {
-	return dstb_lost_kept(&wi->lost, address, nr, dstb_node_id(node));
+	return dstb_lost_kept(&wi->damage->lost, address, nr, dstb_node_id(node));
 }
 
 /* suspect.c */

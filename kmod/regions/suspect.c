@@ -21,7 +21,7 @@ static bool is_unverified(const struct dstb_write_intent *wi, u32 extent)
 {
 	/* The worker sets @verifying before it clears the bit, and may set the bit again. */
 	return test_bit_acquire(extent, wi->locks.array.to_verify) ||
-	       smp_load_acquire(&wi->verifying) == extent + 1 || /* pairs with verify_extent() */
+	       smp_load_acquire(&wi->damage->verifying) == extent + 1 || /* see verify_extent() */
 	       test_bit_acquire(extent, wi->locks.array.to_verify);
 }
 
@@ -29,7 +29,7 @@ static bool is_unverified(const struct dstb_write_intent *wi, u32 extent)
 void dstb_suspect_mark(struct dstb_write_intent *wi, u32 extent)
 {
 	if (!is_flagged(wi, extent) && !test_and_set_bit(extent, wi->locks.array.to_verify))
-		WRITE_ONCE(wi->verify, true);
+		WRITE_ONCE(wi->damage->verify, true);
 }
 
 /* Like dstb_suspect_mark(), for a request to a volume with copies. */
@@ -44,7 +44,7 @@ void dstb_suspect_report(struct dstb_write_intent *wi, u32 extent)
 void dstb_suspect_verify_again(struct dstb_write_intent *wi, u32 extent)
 {
 	set_bit(extent, wi->locks.array.to_verify);
-	WRITE_ONCE(wi->verify, true);
+	WRITE_ONCE(wi->damage->verify, true);
 }
 
 static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 region)
@@ -84,8 +84,9 @@ bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, enum dst_d
 		sector_holders.all[sector_holders.nr] =
 			dstb_sector_holder(dstb_node_id(node), kept);
 	}
-	if (dstb_lost_prepare(&wi->lost) || !dstb_lost_add(&wi->lost, address - at, block << at,
-							   &sector_holders, wi->set->nr_nodes))
+	if (dstb_lost_prepare(&wi->damage->lost) ||
+	    !dstb_lost_add(&wi->damage->lost, address - at, block << at, &sector_holders,
+			   wi->set->nr_nodes))
 		return false;
 	dstb_suspect_verify_again(wi, extent);
 	return true;

@@ -610,7 +610,7 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 
 /**
  * dstb_write_intent_init() - set up an empty bitmap and the extent locks of a volume
- * @wi:		zeroed, except for wi->set and wi->ops, and after dstb_clean_init()
+ * @wi:		zeroed, except for its pointers to the volume, and after dstb_clean_init()
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_write_intent_exit() in both cases.
@@ -620,8 +620,6 @@ int dstb_write_intent_init(struct dstb_write_intent *wi)
 	wi->shift = dstb_geometry_region_shift(&wi->set->map.geo);
 	wi->nr_regions = dstb_disk_regions(&wi->set->map.geo);
 	spin_lock_init(&wi->lock);
-	spin_lock_init(&wi->failures[READ].lock);
-	spin_lock_init(&wi->failures[WRITE].lock);
 	INIT_LIST_HEAD(&wi->free);
 	INIT_LIST_HEAD(&wi->pending);
 	INIT_LIST_HEAD(&wi->starved);
@@ -660,7 +658,6 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	dstb_bitmap_exit(wi);
 	dstb_extent_lock_array_free(&wi->locks.array);
 	kvfree(wi->hot.words);
-	kvfree(wi->lost.entries);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
 	vfree(wi->idle);

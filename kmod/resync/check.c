@@ -23,8 +23,8 @@ void dstb_check_mismatched(struct dstb_sync *sync)
 {
 	u64 at = DST_DISK_MISMATCHED;
 
-	for (; sync->path->parity && READ_ONCE(sync->wi->lost.nr) &&
-	     dstb_lost_next(&sync->wi->lost, &at); at += DST_DISK_ROW)
+	for (; sync->path->parity && READ_ONCE(sync->wi->damage->lost.nr) &&
+	     dstb_lost_next(&sync->wi->damage->lost, &at); at += DST_DISK_ROW)
 		if (at - DST_DISK_MISMATCHED < dstb_address_end(&sync->set->map.geo))
 			dstb_check_later(sync, at - DST_DISK_MISMATCHED);
 }
@@ -38,12 +38,13 @@ static void review_differences(struct dstb_sync *sync)
 		return;
 	scoped_guard(spinlock_irq, &sync->lock) {
 		if (READ_ONCE(map->nr_maybe_wrong) || READ_ONCE(map->nr_overflow) ||
-		    dstb_lost_has(&sync->wi->lost, DST_DISK_MISMATCHED, DST_DISK_MISMATCHED))
+		    dstb_lost_has(&sync->wi->damage->lost, DST_DISK_MISMATCHED,
+				  DST_DISK_MISMATCHED))
 			return;
 		sync->status.last.mismatched = 0;
 		sync->status.corrected = sync->status.errors;
 	}
-	WRITE_ONCE(sync->wi->reverify, true);
+	WRITE_ONCE(sync->wi->damage->reverify, true);
 	dstb_nodes_kick_commit(sync->set);
 	dstb_resync_kick(sync);
 }

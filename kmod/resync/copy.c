@@ -77,7 +77,8 @@ static u32 next_run(const struct dstb_copy *copy, u64 *address, u64 end)
 		      dstb_map_next_written(map, address, end, most);
 		len = min_t(u32, len, DSTB_META_IO_SECTORS - (u32)*address % DSTB_META_IO_SECTORS);
 		if (len && copy->kind->skips_lost)
-			len = dstb_lost_measure(&copy->sync->wi->lost, *address, len, &skip);
+			len = dstb_lost_measure(&copy->sync->wi->damage->lost, *address, len,
+						&skip);
 		if (len && copy->kind->cut)
 			len = copy->kind->cut(copy, *address, len, &skip);
 		if (!len || !skip)

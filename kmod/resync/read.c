@@ -210,8 +210,8 @@ static void report_unreadable(const struct damage *d, u32 at)
 	pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
 			    d->sync->set->client.name, dstb_failure_sector(geo, failure));
 	/* The list of failed reads is only in memory. A verification refills it after a restart. */
-	if (!ends_beyond(d, at, block_sectors(d)) && READ_ONCE(d->sync->wi->verifying))
-		dstb_failures_add(&d->sync->wi->failures[READ], failure, block_sectors(d));
+	if (!ends_beyond(d, at, block_sectors(d)) && READ_ONCE(d->sync->wi->damage->verifying))
+		dstb_failures_add(&d->sync->wi->damage->failures[READ], failure, block_sectors(d));
 }
 
 /*
@@ -383,8 +383,8 @@ int dstb_run_read_only(struct dstb_copier *copier, u32 leg, void *buf)
 			err = dstb_sync_read(copier, &copier->place.legs[leg], at, len, buf);
 		/* Its sums may just have shown that some of it is lost. */
 		if (err == -EIO && !copier->rows &&
-		    (dstb_lost_run(copier->sync->wi, copier->address + at, 0, len, &is_lost) < len ||
-		     is_lost)) {
+		    (dstb_lost_run(copier->sync->wi, copier->address + at, 0, len,
+				   &is_lost) < len || is_lost)) {
 			err = 0;
 			len = 0;
 		}
@@ -598,7 +598,8 @@ static int read_or_lose(struct dstb_copier *copier, u32 leg)
 
 static bool run_has_lost(const struct dstb_copier *copier)
 {
-	return dstb_lost_has(&copier->sync->wi->lost, copier->address, copier->place.nr_sectors);
+	return dstb_lost_has(&copier->sync->wi->damage->lost, copier->address,
+			     copier->place.nr_sectors);
 }
 
 /* A repair must not race with writes, and a write changes which sectors are lost. */
@@ -625,8 +626,8 @@ static bool pass_lost(struct dstb_copier *copier)
 	for (i = 0; i < sync->set->nr_data; i++) {
 		node = sync->set->nodes[i];
 		if (dstb_copy_fills(copy, node) && (copy->to || dstb_node_is_ready(node)))
-			dstb_lost_pass(&sync->wi->lost, copier->address, copier->place.nr_sectors,
-				       dstb_node_id(node), copy->to);
+			dstb_lost_pass(&sync->wi->damage->lost, copier->address,
+				       copier->place.nr_sectors, dstb_node_id(node), copy->to);
 	}
 	return sync->ops->commit_lost(sync->set);
 }

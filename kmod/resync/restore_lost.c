@@ -168,7 +168,7 @@ static int restore_run(struct dstb_copier *copier)
 			return -EAGAIN;
 	if (!accept(copier, sum) || !dstb_sync_is_valid(copier))
 		return -EAGAIN;
-	sync->restored += dstb_lost_written(&sync->wi->lost, sector, place->nr_sectors);
+	sync->restored += dstb_lost_written(&sync->wi->damage->lost, sector, place->nr_sectors);
 	return 0;
 }
 
@@ -204,7 +204,8 @@ static bool restore_next_row(struct dstb_sync *sync, u64 *next, u64 end, bool al
 	struct restoration r = { .copy = { .sync = sync, .kind = &row_kind }, .all = all };
 	u64 erasure = *next, address;
 
-	if (!dstb_lost_next(&sync->wi->lost, &erasure) || dstb_erasure_address(erasure) >= end)
+	if (!dstb_lost_next(&sync->wi->damage->lost, &erasure) ||
+	    dstb_erasure_address(erasure) >= end)
 		return false;
 	dstb_copies_finish(sync);
 	address = round_down(dstb_erasure_address(erasure), DST_DISK_ROW);
@@ -248,7 +249,7 @@ bool dstb_restore_lost_next(struct dstb_sync *sync, u64 *next, u64 end, bool all
 
 	if (dstb_has_parity(&sync->set->map.geo))
 		return restore_next_row(sync, next, end, all);
-	if (sector >= end || !dstb_lost_next(&wi->lost, &sector) || sector >= end) {
+	if (sector >= end || !dstb_lost_next(&wi->damage->lost, &sector) || sector >= end) {
 		dstb_restore_lost_report(sync);
 		return false;
 	}
@@ -269,7 +270,7 @@ bool dstb_restore_lost_next(struct dstb_sync *sync, u64 *next, u64 end, bool all
 /* While the resync still finds sectors that no copy can read, their disks have not recovered. */
 static enum dstb_urgency restore_urgency(struct dstb_sync *sync)
 {
-	return READ_ONCE(sync->wi->lost.nr) && !sync->status.stuck ? DSTB_URGENCY_RESTORE :
+	return READ_ONCE(sync->wi->damage->lost.nr) && !sync->status.stuck ? DSTB_URGENCY_RESTORE :
 								     DSTB_URGENCY_NONE;
 }
 

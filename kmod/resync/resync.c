@@ -87,7 +87,8 @@ static bool are_all_equal(struct dstb_copier *copier, const struct region *regio
 
 	for (i = 0; i < copier->place.nr_legs; i++) {
 		node = dstb_run_node(copier, i);
-		if (i != source && (!gets_region(node, region) || test_bit(node->index, region->missed)))
+		if (i != source &&
+		    (!gets_region(node, region) || test_bit(node->index, region->missed)))
 			return false;
 	}
 	return dstb_sync_is_valid(copier);
@@ -374,7 +375,7 @@ static void finish_nodes(struct dstb_sync *sync)
 			dstb_check_mismatched(sync);
 			/* It may be able to repair what no other copy could. */
 			if (READ_ONCE(set->map.nr_suspect) && dstb_node_in_sync(node))
-				WRITE_ONCE(sync->wi->reverify, true);
+				WRITE_ONCE(sync->wi->damage->reverify, true);
 		}
 	}
 }

@@ -150,7 +150,7 @@ static void finish_scrub(struct dstb_sync *sync)
 	spin_unlock_irq(&sync->lock);
 	if (!result)
 		return;
-	WRITE_ONCE(sync->wi->reverify, true);
+	WRITE_ONCE(sync->wi->damage->reverify, true);
 	pr_info("volume %s: the scrub has ended: %s\n", sync->set->client.name, result);
 	dstb_event_volume(&sync->set->client, "scrub", result, "");
 	dstb_nodes_kick_commit(sync->set);
@@ -320,7 +320,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, const struct dstb_scrub_order *ord
 	if (err)
 		return err;
 	/* The operator may have just repaired these ranges. */
-	WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
+	WRITE_ONCE(sync->wi->damage->failures[READ].due, jiffies);
 	dstb_resync_kick(sync);
 	return 0;
 }

@@ -90,7 +90,9 @@ static int check_shard(const struct reading *r, u32 at)
 int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
 		   u32 nr_sectors, void *buf)
 {
-	struct reading r = { copier, leg, copier->sync->set->nodes[leg->node], .buf = buf, .at = at };
+	struct reading r = {
+		copier, leg, copier->sync->set->nodes[leg->node], .buf = buf, .at = at,
+	};
 	u64 address = copier->address + at;
 	u32 end = at + nr_sectors - (address + nr_sectors) % BLOCK;
 	bool mends = !copier->rows && (copier->locked || copier->has_extent);
@@ -106,7 +108,8 @@ int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, 
 		dstb_page_load(r.page, address, nr_sectors);
 	if (!err && dstb_needs_confirmation(copier->sync->wi, r.page, address))
 		err = dstb_page_confirm(r.page);
-	for (at += -address % BLOCK; at < end && !err; at += mends ? DSTB_MEND_BLOCKS * BLOCK : BLOCK)
+	for (at += -address % BLOCK; at < end && !err;
+	     at += mends ? DSTB_MEND_BLOCKS * BLOCK : BLOCK)
 		err = mends ? mend_blocks(&r, at, min(at + DSTB_MEND_BLOCKS * BLOCK, end)) :
 		      copier->rows ? check_shard(&r, at) : check_beside_writes(&r, at);
 	dstb_page_put(r.page);
@@ -129,7 +132,7 @@ int dstb_run_sum(struct dstb_copier *copier, u64 address, u32 *sum)
 	return err;
 }
 
-/* Verifies a block that was put together from the sectors of several copies. As dstb_sync_read(). */
+/* Verifies a block that was made from the sectors of several copies. As dstb_sync_read(). */
 int dstb_run_check_assembled(struct dstb_copier *copier, u32 at, const void *data)
 {
 	struct dstb_write_intent *wi = copier->sync->wi;
@@ -177,7 +180,8 @@ void dstb_run_fill_sums(struct dstb_copier *copier, const u8 *votes)
 		if (!dstb_page_sum(page, address) &&
 		    !(votes && memchr_inv(votes + at, copier->place.nr_legs, BLOCK)) &&
 		    !dstb_block_is_exempt(wi, address) && !dstb_run_is_disputed(copier, address))
-			dstb_page_set_from(page, address, 1, copier->from + (at << SECTOR_SHIFT), 0);
+			dstb_page_set_from(page, address, 1,
+					   copier->from + (at << SECTOR_SHIFT), 0);
 }
 
 static bool has_current_holder(const struct dstb_copier *copier, u32 shard)

@@ -123,20 +123,20 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 	int tries, err = 0;
 
 	dstb_map_get(&sync->set->map, extent, &entry);
-	WRITE_ONCE(sync->wi->verifying, extent + 1);
+	WRITE_ONCE(sync->wi->damage->verifying, extent + 1);
 	for (tries = 0; tries < 2 && !err && (!tries || test_bit(extent, to_verify)); tries++) {
 		test_and_clear_bit(extent, to_verify); /* a barrier: pairs with is_unverified() */
 		err = is_read_by_move(sync, &entry) ? 0 : read_holders(sync, extent, &entry);
 	}
 	if (entry.flags & DST_DISK_EXTENT_SUSPECT) {
 		if (!err && commit_suspect(sync, extent, 0))
-			WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
+			WRITE_ONCE(sync->wi->damage->failures[READ].due, jiffies);
 	} else if (err == -EIO && commit_suspect(sync, extent, DST_DISK_EXTENT_SUSPECT)) {
 		clear_bit(extent, to_verify);
 	} else if (err) {
 		set_bit(extent, to_verify);
 	}
-	smp_store_release(&sync->wi->verifying, 0); /* pairs with is_unverified() */
+	smp_store_release(&sync->wi->damage->verifying, 0); /* pairs with is_unverified() */
 }
 
 static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
@@ -154,8 +154,8 @@ static enum dstb_urgency verify_urgency(struct dstb_sync *sync)
 {
 	u32 i;
 
-	if (!(sync->verifications & 1 || READ_ONCE(sync->wi->verify) ||
-	      READ_ONCE(sync->wi->reverify)))
+	if (!(sync->verifications & 1 || READ_ONCE(sync->wi->damage->verify) ||
+	      READ_ONCE(sync->wi->damage->reverify)))
 		return DSTB_URGENCY_NONE;
 	for (i = 0; i < sync->set->nr_data; i++)
 		if (READ_ONCE(sync->set->nodes[i]->ep->patient))
@@ -163,19 +163,19 @@ static enum dstb_urgency verify_urgency(struct dstb_sync *sync)
 	return DSTB_URGENCY_VERIFY;
 }
 
-/* Takes the newly suspect extents; with wi->reverify, also those that the map calls suspect. */
+/* Takes the newly suspect extents; with damage->reverify, also those that the map calls suspect. */
 static void begin_verification(struct dstb_sync *sync)
 {
 	struct dstb_write_intent *wi = sync->wi;
 
 	WRITE_ONCE(sync->verifications, sync->verifications + 1);
-	WRITE_ONCE(wi->verify, false);
+	WRITE_ONCE(wi->damage->verify, false);
 	smp_mb(); /* clear the requests, then look: pairs with dstb_suspect_mark() */
 	sync->next_suspect = 0;
 	sync->verifies_all_suspect = false;
-	if (!READ_ONCE(wi->reverify))
+	if (!READ_ONCE(wi->damage->reverify))
 		return;
-	WRITE_ONCE(wi->reverify, false);
+	WRITE_ONCE(wi->damage->reverify, false);
 	WRITE_ONCE(sync->verified, jiffies);
 	sync->verifies_all_suspect = READ_ONCE(sync->set->map.nr_suspect) &&
 				     !dstb_sync_knows_differences(sync);
@@ -195,7 +195,7 @@ static enum dstb_step verify_step(struct dstb_sync *sync)
 			verify_extent(sync, extent);
 			sync->next_suspect = extent + 1;
 			if (READ_ONCE(sync->stop))
-				WRITE_ONCE(wi->reverify, true);
+				WRITE_ONCE(wi->damage->reverify, true);
 			return DSTB_STEP_MORE;
 		}
 		cond_resched();
@@ -204,7 +204,8 @@ static enum dstb_step verify_step(struct dstb_sync *sync)
 	wake_up_all(&wi->wait);
 	sync->set->ops->changed(sync->set); /* a leaving node may have waited for this */
 	/* Its own reads may have asked for the next one. */
-	return READ_ONCE(wi->verify) && !READ_ONCE(wi->reverify) ? DSTB_STEP_LATER : DSTB_STEP_MORE;
+	return READ_ONCE(wi->damage->verify) && !READ_ONCE(wi->damage->reverify) ?
+	       DSTB_STEP_LATER : DSTB_STEP_MORE;
 }
 
 const struct dstb_job dstb_verify_job = { .urgency = verify_urgency, .step = verify_step };
@@ -258,7 +259,8 @@ bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going)
 	u32 end = (READ_ONCE(sync->verifications) + 3) & ~1U;
 
 	WRITE_ONCE(sync->going, going);
-	smp_store_release(&sync->wi->reverify, true); /* after @going; the kick orders the rest */
+	/* After @going. The kick orders the rest. */
+	smp_store_release(&sync->wi->damage->reverify, true);
 	dstb_resync_kick(sync);
 	wait_event_idle_timeout(sync->wi->wait,
 				(s32)(READ_ONCE(sync->verifications) - end) >= 0 ||

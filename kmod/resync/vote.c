@@ -229,7 +229,8 @@ static int note_mismatches(const struct run *run, u32 quorum, bool repair)
 		    !dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_OVERFLOW))
 			return -EAGAIN;
 	}
-	return !READ_ONCE(sync->wi->lost.nr) || sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
+	return !READ_ONCE(sync->wi->damage->lost.nr) || sync->ops->commit_lost(sync->set) ?
+	       0 : -EAGAIN;
 }
 
 /* A copy that was made while the copies differed only repeats a vote. Then no majority counts. */

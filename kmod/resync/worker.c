@@ -279,7 +279,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_io_path *path,
 	sync->status.last = *last_scrub;
 	sync->resync.ahead_from = jiffies;
 	sync->verified = jiffies;
-	wi->reverify = wi->set->map.nr_suspect;
+	wi->damage->reverify = wi->set->map.nr_suspect;
 	spin_lock_init(&sync->lock);
 	mutex_init(&sync->damage_lock);
 	mutex_init(&sync->suspect_lock);

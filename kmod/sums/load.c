@@ -206,7 +206,8 @@ static void read_place(struct dstb_tables *all, u32 nr, u32 place, struct dstb_m
 	dstb_meta_io_run(all->page->sums->set, mios, nr);
 	for (i = 0; i < nr; i++) {
 		table = &all[i].all[place / 2];
-		if (mios[i].node && !merge(all[i].page, &mios[i], table->gen, table->current_sectors))
+		if (mios[i].node &&
+		    !merge(all[i].page, &mios[i], table->gen, table->current_sectors))
 			all[i].err = -EAGAIN;
 	}
 }
@@ -224,7 +225,7 @@ static bool are_all_there(const struct dstb_tables *tables)
 	return sectors == all_sectors(tables->page);
 }
 
-/* Confirms those of @nr pages that ask for it. Each has an element of @mios and of @bufs. Sleeps. */
+/* Confirms those of @nr pages that ask for it. Each has a place in @mios and in @bufs. Sleeps. */
 void dstb_tables_read(struct dstb_tables *all, u32 nr, struct dstb_meta_io *mios, void *bufs)
 {
 	u32 places = 0, i;

@@ -85,7 +85,8 @@ void dstb_sums_switch_size(struct dstb_sums *sums, struct dstb_sums_resize *z, c
 	for (i = 0; i < sums->set->nr_data; i++) {
 		node = sums->set->nodes[i];
 		node->sums.other_size = 0;
-		if (!z->is_complete || table_of(node, sizes[i]) >= table_of(node, node->data_sectors))
+		if (!z->is_complete ||
+		    table_of(node, sizes[i]) >= table_of(node, node->data_sectors))
 			continue;
 		/* A disk that shrinks keeps its old table for now. A crash would lose it. */
 		node->sums.other_size = node->data_sectors;

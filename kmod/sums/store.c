@@ -75,7 +75,8 @@ static const struct dstb_bulk into_backlog = { .is_urgent = is_urgent };
 
 static bool extends(struct dstb_meta_io *mio, const struct dstb_meta_io *next)
 {
-	if (!next->node || next->node != mio->node || next->sector != mio->sector + mio->nr_sectors ||
+	if (!next->node || next->node != mio->node ||
+	    next->sector != mio->sector + mio->nr_sectors ||
 	    mio->nr_sectors + next->nr_sectors > READ_ONCE(mio->node->set->max_sectors))
 		return false;
 	mio->nr_sectors += next->nr_sectors;
@@ -191,7 +192,8 @@ static bool store_batch(struct dstb_sums *sums, struct list_head *pages)
 	return ok;
 }
 
-static int compare_pages(void *unused, const struct list_head *first, const struct list_head *second)
+static int compare_pages(void *unused, const struct list_head *first,
+			 const struct list_head *second)
 {
 	const struct dstb_sums_page *a = list_entry(first, struct dstb_sums_page, list);
 	const struct dstb_sums_page *b = list_entry(second, struct dstb_sums_page, list);

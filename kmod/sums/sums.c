@@ -43,7 +43,8 @@ void dstb_sums_get_status(struct dstb_sums *sums, struct dstb_sums_status *statu
 	status->on = sums->on;
 	status->written = set->map.nr_subextents * unit;
 	for (extent = 0; extent < dstb_journal_extents(geo); extent++)
-		status->written -= dstb_count_subextents(dstb_map_written(&set->map, extent)) * unit;
+		status->written -=
+			dstb_count_subextents(dstb_map_written(&set->map, extent)) * unit;
 	status->summed = sums->on ? status->written - min(left, status->written) : 0;
 	status->resummed = atomic64_read(&sums->resummed);
 }

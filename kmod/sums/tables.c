@@ -79,7 +79,7 @@ static void add_holders(struct dstb_tables *tables, const struct dstb_extent *en
 	}
 }
 
-/* Finds the holders that get the writes to a page. With @stores, the others are going to miss it. */
+/* Finds the holders that get the writes to a page. With @stores, the others will miss it. */
 void dstb_tables_find(struct dstb_tables *tables, struct dstb_sums_page *page, bool stores)
 {
 	struct dstb_node_set *set = page->sums->set;

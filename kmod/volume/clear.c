@@ -24,7 +24,8 @@ static void clear_extent(struct dstb_members *members, u32 extent)
 	dstb_map_io_touch(members, extent);
 	dstb_map_set(map, extent, &entry);
 	if (!entry.written)
-		dstb_lost_written(&members->wi->lost, dstb_extent_sectors(&map->geo, extent),
+		dstb_lost_written(&members->wi->damage->lost,
+				  dstb_extent_sectors(&map->geo, extent),
 				  dstb_extent_sectors(&map->geo, 1));
 }
 

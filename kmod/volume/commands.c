@@ -296,7 +296,7 @@ static bool has_findings(struct dstb_volume *vol)
 	struct dstb_scrub_status status;
 
 	dstb_resync_status(vol->members.sync, &status);
-	return status.last.mismatched || status.last.unreadable || READ_ONCE(vol->wi.lost.nr) ||
+	return status.last.mismatched || status.last.unreadable || READ_ONCE(vol->damage.lost.nr) ||
 	       READ_ONCE(vol->set.map.nr_suspect);
 }
 

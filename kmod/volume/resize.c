@@ -204,10 +204,10 @@ static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geom
 {
 	u64 end = dstb_address_end(geo), address;
 
-	for (address = 0; dstb_lost_next(&wi->lost, &address); address++)
+	for (address = 0; dstb_lost_next(&wi->damage->lost, &address); address++)
 		if (dstb_sector_of(geo, address) >= geo->capacity)
 			return true;
-	return dstb_lost_has(&wi->lost, end, dstb_address_end(&wi->set->map.geo) - end);
+	return dstb_lost_has(&wi->damage->lost, end, dstb_address_end(&wi->set->map.geo) - end);
 }
 
 /* A later growth would have to zero a part of a row. So parity leaves no data beyond its end. */

@@ -81,7 +81,7 @@ int dstb_table_prepare(struct dstb_change *c)
 	    !dstb_write_intent_flush(&vol->wi, NULL))
 		return dstb_error(c->errmsg, -EIO, "a node can't be flushed. Nothing was changed");
 	err = dstb_commit_before_change(&vol->members, c->leaves, c->errmsg);
-	if (!err && c->joins && vol->wi.lost.nr > dstb_disk_max_lost(vol->set.nr_nodes + 1))
+	if (!err && c->joins && vol->damage.lost.nr > dstb_disk_max_lost(vol->set.nr_nodes + 1))
 		err = dstb_error(c->errmsg, -ENOSPC,
 				 "the superblock has no room for another node. First write some of the lost sectors");
 	/* Another copy may have failed since the command began. */

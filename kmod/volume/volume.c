@@ -355,6 +355,7 @@ static void connect_layers(struct dstb_volume *vol)
 	vol->sums.requests = &vol->path.inflight;
 	vol->wi.set = &vol->set;
 	vol->wi.sums = &vol->sums;
+	vol->wi.damage = &vol->damage;
 	vol->path.set = &vol->set;
 	vol->path.wi = &vol->wi;
 	vol->path.repair = repair_read;

@@ -147,6 +147,7 @@ static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
  * struct dstb_volume - a volume: one object of each layer, and what the operator sees
  * @set:	its nodes
  * @sums:	its checksums
+ * @damage:	what is wrong with its data
  * @wi:		its write-intent bitmap
  * @path:	its requests
  * @members:	its membership and resync
@@ -170,6 +171,7 @@ static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
 struct dstb_volume {
 	struct dstb_node_set set;
 	struct dstb_sums sums;
+	struct dstb_damage damage;
 	struct dstb_write_intent wi;
 	struct dstb_io_path path;
 	struct dstb_members members;

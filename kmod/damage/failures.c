@@ -5,8 +5,8 @@
 #include <linux/minmax.h>
 #include <linux/string.h>
 
+#include "damage/failures.h"
 #include "lib/guard.h"
-#include "regions/failures.h"
 
 /* Notes a failed request. A full list drops it: the status shows errors anyway. Any context. */
 void dstb_failures_add(struct dstb_failures *failures, u64 address, u32 nr_sectors)

@@ -10,8 +10,8 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
+#include "damage/lost.h"
 #include "lib/guard.h"
-#include "regions/lost.h"
 
 #define SPAN	DST_DISK_LOST_SECTORS
 
@@ -69,7 +69,7 @@ static u64 whole_blocks(const struct dstb_geometry *geo, u64 sectors)
 	return sectors;
 }
 
-/* Loads the list of a superblock. Returns 0 or -ENOMEM. The caller kvfree()s lost->entries. */
+/* Loads the list of a superblock. Returns 0 or -ENOMEM. */
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 {
 	u32 i;
