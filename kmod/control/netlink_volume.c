@@ -175,7 +175,7 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 	if (err)
 		return err;
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
-	cfg->no_sums = turns_sums_off(attrs);
+	cfg->sums.off = turns_sums_off(attrs);
 	cfg->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], 0);
 	cfg->opts.role = attrs[DST_A_VOLUME_READ_ONLY] ? DST_ROLE_READER :
 			 dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE], DST_ROLE_WRITER);

@@ -297,7 +297,7 @@ void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_again(struct dstb_io *io);
 void dstb_io_end_bio(struct dstb_io *io, blk_status_t status);
 void dstb_io_finish(struct dstb_io *io, blk_status_t status);
-bool dstb_io_lock_range(struct dstb_io *io);
+bool dstb_io_lock_range(struct dstb_io *io, void (*resume)(struct dstb_io *io));
 void dstb_io_unlock_range(struct dstb_io *io);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait);
@@ -322,7 +322,8 @@ void dstb_io_exit(struct dstb_io_path *path);
 bool dstb_read_passes(const struct dstb_io *io);
 bool dstb_read_awaits_sums(struct dstb_io *io, void (*resume)(struct dstb_sums_waiter *waiter));
 void dstb_read_examine(struct dstb_io *io);
-void dstb_write_examine(struct dstb_io *io);
+void dstb_examine_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
+bool dstb_write_sum_edges(struct dstb_io *io);
 void dstb_write_begin_sums(struct dstb_io *io);
 void dstb_write_end_sums(struct dstb_io *io, bool ok);
 

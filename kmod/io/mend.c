@@ -69,7 +69,8 @@ bool dstb_block_is_exempt(struct dstb_write_intent *wi, u64 address)
 
 	return dstb_sector_of(geo, address) >= geo->capacity ||
 	       (READ_ONCE(wi->damage->lost.nr) &&
-		(dstb_lost_measure(&wi->damage->lost, address, BLOCK, &is_lost) < BLOCK || is_lost));
+		(dstb_lost_measure(&wi->damage->lost, address, BLOCK, &is_lost) < BLOCK ||
+		 is_lost));
 }
 
 /* Lists a block that no copy has right, if the list has room (C15). No write can reach it. */
@@ -307,4 +308,30 @@ int dstb_mend(struct dstb_mend *mend)
 	if (again && err != -EAGAIN)
 		err = mend_blocks(&s, again, &thrice) ?: thrice ? -EAGAIN : err;
 	return err;
+}
+
+/**
+ * dstb_shard_verify() - compare a block of a shard with its sum
+ * @wi:		the bitmap of the volume
+ * @page:	has the sum
+ * @address:	of the row
+ * @node:	from which the block was read
+ * @sector:	its place there
+ * @data:	the block
+ *
+ * Return: what the block is worth.
+ */
+enum dstb_shard_worth dstb_shard_verify(const struct dstb_write_intent *wi,
+					struct dstb_sums_page *page, u64 address,
+					const struct dstb_node *node, u64 sector, const void *data)
+{
+	bool newer = dstb_may_be_newer(wi, node, address, sector);
+	u32 sum = dstb_page_sum(page, address), found = sum ? dstb_sum_of(data) : 0;
+
+	if (sum && sum != found && dstb_page_confirm(page))
+		return DSTB_SHARD_UNDECIDED;
+	sum = sum == found ? sum : dstb_page_sum(page, address);
+	if (!sum)
+		return DSTB_SHARD_UNSUMMED;
+	return sum == found ? DSTB_SHARD_RIGHT : newer ? DSTB_SHARD_NEWER : DSTB_SHARD_WRONG;
 }

@@ -34,8 +34,20 @@ struct dstb_mend {
 	u32 repaired;
 };
 
+/* What a block of a shard is worth (C21). */
+enum dstb_shard_worth {
+	DSTB_SHARD_RIGHT,
+	DSTB_SHARD_UNSUMMED,
+	DSTB_SHARD_NEWER,	/* it fails a sum that may be old */
+	DSTB_SHARD_WRONG,
+	DSTB_SHARD_UNDECIDED,	/* a holder that is away may have a later sum */
+};
+
 bool dstb_block_is_exempt(struct dstb_write_intent *wi, u64 address);
 void dstb_block_lose(struct dstb_write_intent *wi, u64 address);
 int dstb_mend(struct dstb_mend *mend);
+enum dstb_shard_worth dstb_shard_verify(const struct dstb_write_intent *wi,
+					struct dstb_sums_page *page, u64 address,
+					const struct dstb_node *node, u64 sector, const void *data);
 
 #endif /* _DSTB_MEND_H */

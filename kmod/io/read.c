@@ -256,7 +256,8 @@ void dstb_read_go(struct dstb_io *io)
 
 	/* A healthy single copy leaves no choice. */
 	if (unlikely(io->req.nr_legs > 1 || io->status ||
-		     READ_ONCE(io->path->wi->damage->lost.nr) || !dstb_node_serves_all(leg->node))) {
+		     READ_ONCE(io->path->wi->damage->lost.nr) ||
+		     !dstb_node_serves_all(leg->node))) {
 		choose_and_start(io);
 		return;
 	}

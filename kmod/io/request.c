@@ -106,21 +106,19 @@ static void resume_waiter(struct dstb_range_lock_entry *waiter)
 {
 	struct dstb_io *io = container_of(waiter, struct dstb_io, range_lock);
 
-	if (io->req.op == REQ_OP_READ)
-		dstb_read_examine(io);
-	else
-		dstb_io_later(io, dstb_write_go);
+	dstb_io_later(io, io->later);
 }
 
 /*
  * Locks the sectors of a request to copies; with checksums, their blocks. Returns false if it must
- * wait: dstb_write_go() or dstb_read_examine() is then called again. Any context.
+ * wait: @resume is then called as by dstb_io_later(). Any context.
  */
-bool dstb_io_lock_range(struct dstb_io *io)
+bool dstb_io_lock_range(struct dstb_io *io, void (*resume)(struct dstb_io *io))
 {
 	u32 unit = io->sums ? DST_DISK_SUM_BLOCK : 1;
 	u64 first = round_down(io->address, unit);
 
+	io->later = resume;
 	if (!io->range_locked &&
 	    !dstb_range_lock_begin(&io->path->range_lock, &io->range_lock, first,
 				   round_up(io->address + io->req.nr_sectors, unit) - first))

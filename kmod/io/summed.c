@@ -93,7 +93,8 @@ static void examine_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-static void examine_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
+/* Calls @fn from a worker that may wait for disks and mempools. Any context. */
+void dstb_examine_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 {
 	io->later = fn;
 	INIT_WORK(&io->work, examine_work_fn);
@@ -200,8 +201,8 @@ static void examine_read(struct dstb_io *io)
 	void *buf;
 	int err = 0;
 
-	if (!dstb_io_lock_range(io))
-		return; /* dstb_read_examine() goes on */
+	if (!dstb_io_lock_range(io, dstb_read_examine))
+		return;
 	if (dstb_needs_confirmation(io->path->wi, io->sums, address))
 		err = dstb_page_confirm(io->sums);
 	buf = mempool_alloc(&io->path->examine_bufs, GFP_NOIO);
@@ -225,7 +226,7 @@ static void examine_read(struct dstb_io *io)
 /* Ends a read that has its data, but does not pass (C14). Any context. */
 void dstb_read_examine(struct dstb_io *io)
 {
-	examine_later(io, examine_read);
+	dstb_examine_later(io, examine_read);
 }
 
 /* Computes the sum of a block of which a write has a part (C8). Returns 0 or -EAGAIN, or -EIO. */
@@ -245,7 +246,8 @@ static int sum_edge(struct dstb_io *io, u64 address, void *buf, u32 *sum)
 	return err == -EIO && dstb_block_is_exempt(mend.wi, address) ? 0 : err;
 }
 
-static void examine_write(struct dstb_io *io)
+/* Sums the blocks of which a locked write has a part. Returns false if the request is gone. */
+bool dstb_write_sum_edges(struct dstb_io *io)
 {
 	u64 first = round_down(io->address, BLOCK), last = round_down(end_of(io) - 1, BLOCK);
 	void *buf = mempool_alloc(&io->path->examine_bufs, GFP_NOIO);
@@ -258,14 +260,7 @@ static void examine_write(struct dstb_io *io)
 	io->has_edges = true;
 	if (err)
 		give_up(io, err);
-	else
-		dstb_write_go(io);
-}
-
-/* Gets the sums for the blocks of which a locked write has a part. Then it goes on. Any context. */
-void dstb_write_examine(struct dstb_io *io)
-{
-	examine_later(io, examine_write);
+	return !err;
 }
 
 /* ---- writes ---- */

@@ -316,6 +316,12 @@ static void write_single(struct dstb_io *io)
 	dstb_leg_start(leg, true);
 }
 
+static void examine(struct dstb_io *io)
+{
+	if (dstb_write_sum_edges(io))
+		dstb_write_go(io);
+}
+
 /* Starts a write, or continues one that has waited. Process context. */
 void dstb_write_go(struct dstb_io *io)
 {
@@ -326,11 +332,11 @@ void dstb_write_go(struct dstb_io *io)
 		write_single(io);
 		return;
 	}
-	if (!dstb_io_lock_range(io))
+	if (!dstb_io_lock_range(io, dstb_write_go))
 		return;
 	if (io->sums && unlikely(dstb_splits_block(io->address, io->req.nr_sectors)) &&
 	    !io->has_edges) {
-		dstb_write_examine(io);
+		dstb_examine_later(io, examine);
 		return;
 	}
 	/* Zeroes may be slow, and would hold up the ordered commands behind them. */

@@ -135,3 +135,30 @@ u32 dstb_row_invent_data(struct dstb_rows *s, struct dstb_row *row)
 	dstb_code_complete(&word, given);
 	return row->valid & dstb_parity_shards(word.geo);
 }
+
+/* Gives @shards of a row the sums of what it has in memory. */
+void dstb_row_sum(const struct dstb_rows *s, const struct dstb_row *row, unsigned long shards)
+{
+	u32 shard;
+
+	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
+		dstb_sums_set(s->path->wi->sums, row->address, shard, DST_DISK_ROW,
+			      dstb_row_data(s, row, shard));
+}
+
+/* Rebuilds the shards that may be newer, if enough others are verified. Notes those that change. */
+void dstb_row_settle(struct dstb_rows *s, struct dstb_row *row)
+{
+	struct dstb_codeword word = dstb_row_word(s, row);
+	unsigned long unsure = row->unsure & row->valid;
+	u32 before[DST_DISK_MAX_SHARDS], shard;
+
+	if (!unsure || hweight16(row->verified & row->valid) < word.geo->data)
+		return;
+	for_each_set_bit(shard, &unsure, DST_DISK_MAX_SHARDS)
+		before[shard] = dstb_sum_of(dstb_row_data(s, row, shard));
+	dstb_code_complete(&word, row->valid & ~unsure);
+	for_each_set_bit(shard, &unsure, DST_DISK_MAX_SHARDS)
+		if (before[shard] != dstb_sum_of(dstb_row_data(s, row, shard)))
+			row->wrong[shard] = DST_DISK_ROW;
+}

@@ -3,7 +3,68 @@
  * Rows are read and written in rounds. In each, the caller chooses holders for each row. They
  * all get their legs at once, and no leg waits for a node that is away.
  */
+#include "io/mend.h"
 #include "parity/rows.h"
+
+static_assert(DST_DISK_ROW == DST_DISK_SUM_BLOCK);
+
+/* Returns the pinned page of a row's shard; NULL without checksums, and in the journal. */
+static struct dstb_sums_page *page_of(struct dstb_sums *sums, u64 address, u32 shard)
+{
+	return dstb_sums_cover(sums, address) ? dstb_page_get(sums, address, shard) : NULL;
+}
+
+/* Begins to read the sums that verify_rows() will need for @mio. */
+static void prefetch_sums(const struct dstb_rows *s, const struct dstb_row *first, u32 shard,
+			  const struct dstb_meta_io *mio)
+{
+	struct dstb_sums_page *page __free(dstb_page) =
+		page_of(s->path->wi->sums, first->address, shard);
+
+	if (page)
+		dstb_page_prefetch(page, first->address, mio->nr_sectors, mio->node, mio->sector);
+}
+
+static void note_worth(struct dstb_rows *s, struct dstb_row *row, const struct dstb_row_leg *leg,
+		       enum dstb_shard_worth worth)
+{
+	if (worth == DSTB_SHARD_WRONG && s->accepts)
+		worth = DSTB_SHARD_NEWER;
+	if (worth == DSTB_SHARD_RIGHT)
+		row->verified |= BIT(leg->shard);
+	if (worth == DSTB_SHARD_NEWER) {
+		row->unsure |= BIT(leg->shard);
+		row->agreement = DSTB_SHARDS_COMPARED;
+	}
+	if (worth != DSTB_SHARD_WRONG && worth != DSTB_SHARD_UNDECIDED)
+		return;
+	row->done &= ~BIT(leg->holder);
+	row->valid &= ~BIT(leg->shard);
+	if (worth == DSTB_SHARD_UNDECIDED) {
+		row->away |= BIT(leg->holder);
+		return;
+	}
+	row->bad |= BIT(leg->holder);
+	row->damaged |= BIT(leg->holder);
+}
+
+/* Verifies the rows that @mio has read. A shard that is wrong counts as one that can't be read. */
+static void verify_rows(struct dstb_rows *s, const struct dstb_meta_io *mio,
+			const struct dstb_row_leg *leg)
+{
+	struct dstb_row *row = &s->all[leg->first];
+	struct dstb_write_intent *wi = s->path->wi;
+	struct dstb_sums_page *page __free(dstb_page) = page_of(wi->sums, row->address, leg->shard);
+	u32 at;
+
+	if (!page)
+		return;
+	dstb_page_load(page, row->address, mio->nr_sectors);
+	for (at = 0; at < mio->nr_sectors; at += DST_DISK_ROW, row++)
+		note_worth(s, row, leg,
+			   dstb_shard_verify(wi, page, row->address, mio->node, mio->sector + at,
+					     mio->buf + (at << SECTOR_SHIFT)));
+}
 
 /* Returns the memory that @room rows need. */
 size_t dstb_rows_bytes(const struct dstb_geometry *geo, u32 room)
@@ -108,7 +169,7 @@ static void end_leg(struct dstb_rows *s, const struct dstb_meta_io *mio,
 		}
 	}
 	if (!err && mio->op == REQ_OP_READ)
-		dstb_rows_verify(s, mio, leg);
+		verify_rows(s, mio, leg);
 }
 
 static void run_legs(struct dstb_rows *s)
@@ -119,7 +180,7 @@ static void run_legs(struct dstb_rows *s)
 	/* The wait for the legs sends what the plug has. */
 	blk_start_plug(&plug);
 	for (i = 0; i < s->nr_legs && s->mios->op == REQ_OP_READ; i++)
-		dstb_rows_prefetch(s, &s->all[s->legs[i].first], s->legs[i].shard, &s->mios[i]);
+		prefetch_sums(s, &s->all[s->legs[i].first], s->legs[i].shard, &s->mios[i]);
 	dstb_meta_io_run(s->path->set, s->mios, s->nr_legs);
 	blk_finish_plug(&plug);
 	for (i = 0; i < s->nr_legs; i++)

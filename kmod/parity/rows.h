@@ -218,6 +218,8 @@ bool dstb_rows_round(struct dstb_rows *s, enum req_op op,
 				   const struct dstb_holders *h));
 
 /* decode.c */
+void dstb_row_sum(const struct dstb_rows *s, const struct dstb_row *row, unsigned long shards);
+void dstb_row_settle(struct dstb_rows *s, struct dstb_row *row);
 u32 dstb_row_beyond_end(const struct dstb_rows *s, const struct dstb_row *row);
 void dstb_row_decode(struct dstb_rows *s, struct dstb_row *row);
 void dstb_row_mark_lost(struct dstb_rows *s, struct dstb_row *row);
@@ -229,25 +231,6 @@ int dstb_rows_read(struct dstb_rows *s);
 void dstb_rows_peek(struct dstb_rows *s);
 bool dstb_row_disks_work(struct dstb_rows *s, const struct dstb_row *row, u32 *tested);
 bool dstb_rows_disks_work(struct dstb_rows *s);
-
-/* verify.c */
-enum dstb_shard_worth {
-	DSTB_SHARD_RIGHT,
-	DSTB_SHARD_UNSUMMED,
-	DSTB_SHARD_NEWER,	/* it fails a sum that may be old */
-	DSTB_SHARD_WRONG,
-	DSTB_SHARD_UNDECIDED,	/* a holder that is away may have a later sum */
-};
-
-enum dstb_shard_worth dstb_shard_verify(const struct dstb_write_intent *wi,
-					struct dstb_sums_page *page, u64 address,
-					const struct dstb_node *node, u64 sector, const void *data);
-void dstb_rows_prefetch(const struct dstb_rows *s, const struct dstb_row *first, u32 shard,
-			const struct dstb_meta_io *mio);
-void dstb_rows_verify(struct dstb_rows *s, const struct dstb_meta_io *mio,
-		      const struct dstb_row_leg *leg);
-void dstb_row_sum(const struct dstb_rows *s, const struct dstb_row *row, unsigned long shards);
-void dstb_row_settle(struct dstb_rows *s, struct dstb_row *row);
 
 /* write.c */
 int dstb_rows_must_yield(const struct dstb_io_path *path);

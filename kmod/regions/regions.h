@@ -15,7 +15,7 @@
 #include "node/meta_io.h"
 #include "damage/damage.h"
 #include "regions/extent_lock.h"
-#include "sums/sums.h"
+#include "sums/load.h"
 
 /**
  * struct dstb_leg_addr - the location of one copy of a run of sectors

@@ -469,8 +469,6 @@ int dstb_run_sum(struct dstb_copier *copier, u64 address, u32 *sum);
 int dstb_run_check_assembled(struct dstb_copier *copier, u32 at, const void *data);
 bool dstb_run_is_disputed(const struct dstb_copier *copier, u64 address);
 void dstb_run_fill_sums(struct dstb_copier *copier, const u8 *votes);
-void dstb_run_note_shard(struct dstb_copier *copier, u32 shard, u32 at, u32 nr_sectors,
-			 const void *data);
 void dstb_run_audit(struct dstb_copier *copier);
 
 /* syndrome.c */

@@ -89,6 +89,35 @@ static int write_sparse(struct dstb_copier *copier, struct dstb_meta_io *mio,
 	return blk_status_to_errno(mio->status);
 }
 
+static bool has_current_holder(const struct dstb_copier *copier, u32 shard)
+{
+	u32 i;
+
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if (copier->place.legs[i].shard == shard &&
+		    dstb_node_has_region(dstb_run_node(copier, i), copier->nr))
+			return true;
+	return false;
+}
+
+/*
+ * With parity, notes that a part of a run is written from @data, which is verified or rebuilt. A
+ * move beside writes may have old data, so it keeps the sums that a holder has.
+ */
+static void note_shard(struct dstb_copier *copier, u32 shard, u32 at, u32 nr_sectors,
+		       const void *data)
+{
+	struct dstb_sums *sums = copier->sync->wi->sums;
+	u64 address = copier->address + at;
+
+	if (!copier->rows)
+		return;
+	if (copier->copy->to && has_current_holder(copier, shard))
+		dstb_sums_touch(sums, address, shard, nr_sectors);
+	else
+		dstb_sums_set(sums, address, shard, nr_sectors, data);
+}
+
 /**
  * dstb_run_write() - write the run of a copier to one slot
  * @copier:	the copier
@@ -114,7 +143,7 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	bool keeps;
 
 	if (how == DSTB_WRITE_RESTORE || how == DSTB_WRITE_FILL) {
-		dstb_run_note_shard(copier, to.shard, 0, nr_sectors, buf);
+		note_shard(copier, to.shard, 0, nr_sectors, buf);
 		return write_sparse(copier, &mio, &to, nr_sectors, buf);
 	}
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
@@ -124,7 +153,7 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 						&keeps);
 		if (keeps)
 			continue;
-		dstb_run_note_shard(copier, to.shard, at, len, buf + (at << SECTOR_SHIFT));
+		note_shard(copier, to.shard, at, len, buf + (at << SECTOR_SHIFT));
 		err = write_sparse(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
 	}
 	return err;

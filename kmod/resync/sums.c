@@ -184,43 +184,18 @@ void dstb_run_fill_sums(struct dstb_copier *copier, const u8 *votes)
 					   copier->from + (at << SECTOR_SHIFT), 0);
 }
 
-static bool has_current_holder(const struct dstb_copier *copier, u32 shard)
-{
-	u32 i;
-
-	for (i = 0; i < copier->place.nr_legs; i++)
-		if (copier->place.legs[i].shard == shard &&
-		    dstb_node_has_region(dstb_run_node(copier, i), copier->nr))
-			return true;
-	return false;
-}
-
-/*
- * With parity, notes that a part of a run is written from @data, which is verified or rebuilt. A
- * move beside writes may have old data, so it keeps the sums that a holder has.
- */
-void dstb_run_note_shard(struct dstb_copier *copier, u32 shard, u32 at, u32 nr_sectors,
-			 const void *data)
-{
-	struct dstb_sums *sums = copier->sync->wi->sums;
-	u64 address = copier->address + at;
-
-	if (!copier->rows)
-		return;
-	if (copier->copy->to && has_current_holder(copier, shard))
-		dstb_sums_touch(sums, address, shard, nr_sectors);
-	else
-		dstb_sums_set(sums, address, shard, nr_sectors, data);
-}
-
 /* Compares the tables of a run, for a scrub of the operator or the summing pass (C20). */
 void dstb_run_audit(struct dstb_copier *copier)
 {
 	struct dstb_sync *sync = copier->sync;
+	struct dstb_sums_page *page;
 	u32 shard;
 
-	for (shard = 0; shard < dstb_nr_shards(&sync->set->map.geo); shard++)
-		if (dstb_sums_cover(sync->wi->sums, copier->address))
-			dstb_sums_audit(sync->wi->sums, copier->address, shard,
-					READ_ONCE(sync->audits));
+	if (!dstb_sums_cover(sync->wi->sums, copier->address))
+		return;
+	for (shard = 0; shard < dstb_nr_shards(&sync->set->map.geo); shard++) {
+		page = dstb_page_get(sync->wi->sums, copier->address, shard);
+		dstb_page_audit(page, READ_ONCE(sync->audits));
+		dstb_page_put(page);
+	}
 }

@@ -22,7 +22,7 @@ struct dstb_sums_bucket {
 	struct hlist_head pages;
 };
 
-static DEFINE_SPINLOCK(cache_lock);
+static DEFINE_SPINLOCK(lists_lock);
 static LIST_HEAD(clean_pages);		/* except the reserved ones; the oldest first */
 static atomic_long_t nr_pages;		/* except the reserved ones */
 static struct shrinker *shrinker;
@@ -95,7 +95,7 @@ static struct dstb_sums_page *evict(struct list_head *pages)
 	struct dstb_sums_page *page;
 	u32 i;
 
-	guard(spinlock_irqsave)(&cache_lock);
+	guard(spinlock_irqsave)(&lists_lock);
 	for (i = 0; i < MAX_LOOKS && !list_empty(pages); i++) {
 		page = list_first_entry(pages, struct dstb_sums_page, list);
 		if (try_unhash(page)) {
@@ -191,7 +191,7 @@ static noinline struct dstb_sums_page *add_page(struct dstb_sums *sums, u64 addr
 	};
 	spin_lock_init(&fresh->lock);
 	INIT_LIST_HEAD(&fresh->waiters);
-	guard(spinlock_irqsave)(&cache_lock);
+	guard(spinlock_irqsave)(&lists_lock);
 	page = pin(sums, address, shard, fresh);
 	list_add_tail(&fresh->list, clean_list_of(fresh));
 	return page;
@@ -214,7 +214,7 @@ void dstb_page_note_change(struct dstb_sums_page *page, u8 sectors)
 	WRITE_ONCE(page->unstored, page->unstored | sectors);
 	if (likely(!was_clean) || !sectors)
 		return;
-	guard(spinlock)(&cache_lock);
+	guard(spinlock)(&lists_lock);
 	list_move_tail(&page->list, &sums->changed);
 	if (++sums->nr_changed > most_pages() / 4)
 		dstb_meta_now(&sums->work);
@@ -225,7 +225,7 @@ void dstb_page_note_change(struct dstb_sums_page *page, u8 sectors)
 /* Moves the pages that wait for the write-back to @pages. Each needs dstb_page_stored(). */
 void dstb_cache_take_changed(struct dstb_sums *sums, struct list_head *pages)
 {
-	guard(spinlock_irq)(&cache_lock);
+	guard(spinlock_irq)(&lists_lock);
 	list_splice_init(&sums->changed, pages);
 }
 
@@ -239,7 +239,7 @@ void dstb_page_stored(struct dstb_sums_page *page, u8 missed)
 	scoped_guard(spinlock_irq, &page->lock) {
 		page->changed |= missed;
 		WRITE_ONCE(page->unstored, page->changed);
-		guard(spinlock)(&cache_lock);
+		guard(spinlock)(&lists_lock);
 		list_add_tail(&page->list, page->changed ? &sums->changed : clean_list_of(page));
 		WRITE_ONCE(sums->nr_changed, sums->nr_changed - !page->changed);
 	}
@@ -282,7 +282,7 @@ void dstb_cache_empty(struct dstb_sums *sums)
 
 	for (i = 0; i < BIT(sums->hash_bits); i++) {
 		/* Others change the bucket only with this lock. */
-		scoped_guard(spinlock_irq, &cache_lock) {
+		scoped_guard(spinlock_irq, &lists_lock) {
 			hlist_for_each_entry_safe(page, next, &sums->buckets[i].pages, hash) {
 				hlist_del_init(&page->hash);
 				list_del(&page->list);

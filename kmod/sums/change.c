@@ -4,7 +4,7 @@
  */
 #include "lib/compat.h"
 #include "lib/wait.h"
-#include "sums/sums.h"
+#include "sums/load.h"
 
 #define STEP	32U		/* blocks that are summed before the page is locked */
 #define RETRY	(HZ / 100 ?: 1)	/* nobody tells when a page is unpinned, or memory is free */

@@ -6,6 +6,7 @@
 
 #include "endpoint/timing.h"
 #include "lib/wait.h"
+#include "sums/load.h"
 #include "sums/tables.h"
 
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
@@ -271,12 +272,9 @@ void dstb_page_load(struct dstb_sums_page *page, u64 address, u32 nr_sectors)
 		dstb_page_confirm(page);
 }
 
-/* Compares the tables with the page for an address, once in each @scrub. As dstb_page_get(). */
-void dstb_sums_audit(struct dstb_sums *sums, u64 address, u32 shard, u32 scrub)
+/* Compares the tables with a page, once in each @scrub. Sleeps. */
+void dstb_page_audit(struct dstb_sums_page *page, u32 scrub)
 {
-	struct dstb_sums_page *page = dstb_page_get(sums, address, shard);
-
 	if (xchg(&page->audit, scrub) != scrub || !dstb_page_is_confirmed(page))
 		read_tables(page);
-	dstb_page_put(page);
 }

@@ -231,7 +231,7 @@ static inline void dstb_page_put(struct dstb_sums_page *page)
 	atomic_dec_return_release(&page->pins); /* pairs with try_unhash() */
 }
 
-DEFINE_FREE(dstb_page, struct dstb_sums_page *, if (_T) dstb_page_put(_T))
+DEFINE_FREE(dstb_page, struct dstb_sums_page *, _T ? dstb_page_put(_T) : (void)0)
 
 /* Returns true if a range begins or ends within a block. */
 static inline bool dstb_splits_block(u64 address, u32 nr_sectors)
@@ -262,23 +262,6 @@ void dstb_sums_set(struct dstb_sums *sums, u64 address, u32 shard, u64 nr_sector
 void dstb_sums_forget(struct dstb_sums *sums, u64 address, u32 shard);
 void dstb_sums_touch(struct dstb_sums *sums, u64 address, u32 shard, u32 nr_sectors);
 int dstb_sums_hand_on(struct dstb_sums *sums, u64 address, u32 nr_sectors);
-
-/* load.c */
-void dstb_page_start_load(struct dstb_sums_page *page, u64 address, u32 nr_sectors,
-			  struct dstb_node *node, u64 sector);
-bool dstb_page_await_load(struct dstb_sums_page *page, struct dstb_sums_waiter *waiter);
-bool dstb_page_knows(const struct dstb_sums_page *page, u64 address, u32 nr_sectors);
-void dstb_page_load(struct dstb_sums_page *page, u64 address, u32 nr_sectors);
-int dstb_page_confirm(struct dstb_sums_page *page);
-void dstb_sums_audit(struct dstb_sums *sums, u64 address, u32 shard, u32 scrub);
-
-/* Reads the sums of a range beside its data, which @node has at @sector (C13). Process context. */
-static inline void dstb_page_prefetch(struct dstb_sums_page *page, u64 address, u32 nr_sectors,
-				      struct dstb_node *node, u64 sector)
-{
-	if (unlikely(!dstb_page_is_loaded(page, address, nr_sectors)))
-		dstb_page_start_load(page, address, nr_sectors, node, sector);
-}
 
 /* store.c */
 bool dstb_sums_store(struct dstb_sums *sums);

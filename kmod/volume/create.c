@@ -260,7 +260,7 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	super->failover_ms = cfg->failover_ms;
 	super->next_number = vol->set.nr_nodes % DSTB_MAX_NODES;
 	super->shared = cfg->shared;
-	super->sums.off = cfg->no_sums;
+	super->sums = cfg->sums;
 	vol->set.client.failover_ms = cfg->failover_ms;
 	dstb_super_fill_params(super, vol->set.binding.draft);
 	dstb_map_io_changed(&vol->members, true);

@@ -94,7 +94,7 @@ struct dstb_rescue {
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
- * @no_sums:	for a creation: the volume gets no checksums
+ * @sums:	for a creation: says only whether checksums are off
  * @prefer:	as a standby, this machine claims the volume before the others
  * @client:	as a standby, it never claims the volume
  * @holder:	has reserved @name for this volume, or NULL
@@ -124,7 +124,7 @@ struct dstb_volume_config {
 	u64 limit;
 	u32 block_size;
 	u32 failover_ms;
-	bool no_sums;
+	struct dstb_sums_state sums;
 	bool shared;
 	bool prefer;
 	bool client;
