@@ -14,7 +14,8 @@
 /* Returns the sum of DSTB_SUM_BYTES. */
 u32 dstb_sum_of(const void *block)
 {
-	return dstb_sum_from_crc(crc32c(DSTB_SUM_SEED, block, DSTB_SUM_BYTES));
+	return dstb_sum_from_crc(crc32c(DSTB_SUM_SEED, block, DSTB_SUM_BYTES) -
+				 dstb_sum_ends(0, block, DSTB_SUM_BYTES));
 }
 
 static __le32 crc_of(const struct dst_disk_sums *disk, const struct dstb_sums_owner *owner)

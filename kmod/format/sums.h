@@ -20,7 +20,21 @@ struct dstb_sums_owner {
 	u32 shard;
 };
 
-/* Returns the sum of a block, from the crc32c() of its bytes that began with DSTB_SUM_SEED. */
+/*
+ * Adds the last words of some sectors to @ends. A structure that ends with its own CRC32C, as some
+ * of ext4 and of DST do, has the same CRC32C in all its versions. A lost write would go unnoticed.
+ */
+static inline u32 dstb_sum_ends(u32 ends, const u8 *data, u32 bytes)
+{
+	const u8 *end;
+
+	for (end = data + 512; end <= data + bytes; end += 512)
+		ends = ends * DST_DISK_SUM_FACTOR +
+		       (end[-4] | end[-3] << 8 | end[-2] << 16 | (u32)end[-1] << 24);
+	return ends;
+}
+
+/* Returns the sum of a block, from its crc32c() with DSTB_SUM_SEED, minus its dstb_sum_ends(). */
 static inline u32 dstb_sum_from_crc(u32 crc)
 {
 	return ~crc & DSTB_SUM_MASK ?: 1;

@@ -24,7 +24,7 @@ static u64 end_of(const struct dstb_io *io)
 /* Returns the sum of the block at @iter, and advances that. Any context. */
 static __always_inline u32 next_sum(const struct bio *bio, struct bvec_iter *iter)
 {
-	u32 crc = DSTB_SUM_SEED, left;
+	u32 crc = DSTB_SUM_SEED, ends = 0, left;
 	struct bio_vec vec;
 	void *data;
 
@@ -33,10 +33,11 @@ static __always_inline u32 next_sum(const struct bio *bio, struct bvec_iter *ite
 		vec.bv_len = min(vec.bv_len, left);
 		data = bvec_kmap_local(&vec);
 		crc = crc32c(crc, data, vec.bv_len);
+		ends = dstb_sum_ends(ends, data, vec.bv_len);
 		kunmap_local(data);
 		bio_advance_iter_single(bio, iter, vec.bv_len);
 	}
-	return dstb_sum_from_crc(crc);
+	return dstb_sum_from_crc(crc - ends);
 }
 
 /* Returns true if the block at @iter is right, or has no sum for sure. Advances @iter. */

@@ -445,6 +445,7 @@ struct dst_disk_extension {
 
 #define DST_DISK_SUM_BLOCK	8U	/* sectors that have one sum */
 #define DST_DISK_SUMS		128U	/* in a sector of the table */
+#define DST_DISK_SUM_FACTOR	0x9e3779b1U
 #define DST_DISK_SUM_WORDS	124U
 #define DST_DISK_SUMS_PAGE	8U	/* sectors of the table that are written together */
 /* With DST_DISK_META_SECTORS, the pages of so many slots follow the first block of the bitmap. */
@@ -464,7 +465,8 @@ struct dst_disk_stamp {
  * struct dst_disk_sums - a sector of the table of sums: docs/dev/checksums.md
  * @words:	the low 31 bits of each are a sum, or 0 if that is unknown. The high bits are the
  *		last four sums, least significant first. A sum is the low 31 bits of the crc32c of
- *		its block, and 1 in place of 0
+ *		its block plus E, and 1 in place of 0. E begins as 0. For each sector, it is
+ *		multiplied by DST_DISK_SUM_FACTOR, and the sector's last __le32 is added
  * @stamp:	its version
  * @crc:	crc32c of the salt, the address of the first block, the shard, each as __le64, and
  *		the preceding bytes
