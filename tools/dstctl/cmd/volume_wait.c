@@ -11,6 +11,7 @@
 
 /* Also check the state without an event, because some changes have none. */
 #define POLL_MS	500
+#define COMMIT_MS 2000	/* for the nodes to store that sectors are no longer lost */
 #define GROWTH_MS 60000	/* a standby reads the superblocks every ten seconds */
 
 /*
@@ -234,6 +235,13 @@ static int check_scrub(void *arg)
 	return scrub->done >= scrub->total;
 }
 
+static int check_nothing_lost(void *arg)
+{
+	const struct scrub *scrub = arg;
+
+	return check_scrub(arg) < 0 ? -1 : !scrub->lost;
+}
+
 static int report_scrub(const struct scrub *scrub)
 {
 	const char *name = scrub->ctx->args[0];
@@ -269,6 +277,16 @@ static int report_scrub(const struct scrub *scrub)
 		return refuse("volume %s: %s compared, %s%s", name, compared, text, skipped);
 	printf("volume %s: %s compared, %s\n", name, compared, text);
 	return 0;
+}
+
+/* The sectors that a scrub has restored last count as lost until the next commit. */
+static int await_scrub(struct scrub *scrub)
+{
+	if (wait_until(scrub->ctx, 0, check_scrub, scrub) <= 0 ||
+	    (scrub->lost &&
+	     wait_until(scrub->ctx, now_ms() + COMMIT_MS, check_nothing_lost, scrub) < 0))
+		return EXIT_REFUSED;
+	return report_scrub(scrub);
 }
 
 /* Starts a scrub of each volume that has none under way, unless only one of its copies is left. */
@@ -359,8 +377,7 @@ int volume_scrub(struct context *ctx)
 		warn("warning: the scrub is paused. To go on: dstctl volume set %s --resync resume",
 		     ctx->args[0]);
 	if (option(ctx, "wait"))
-		return wait_until(ctx, 0, check_scrub, &scrub) > 0 ? report_scrub(&scrub) :
-								       EXIT_REFUSED;
+		return await_scrub(&scrub);
 	if (ctx->json)
 		return print_json(json_pack("{s:s}", end ? "stopped" : "started", ctx->args[0]));
 	return 0;
