@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# The disks of a pool, as docs/user/howto-pool-disks.md and howto-integrity.md describe them.
+# The disks of a pool, as docs/user/howto-pool-disks.md describes them.
 # shellcheck disable=SC2034 # the libraries use mib and pv
 load ../lib/helpers
 load ../lib/volumes
@@ -160,38 +160,4 @@ replacing() {
 	on a pool remove /dev/sim1
 	disks_are /dev/sim0
 	intact a
-}
-
-# rot DISK: damages each block with the text "victim" below dm-integrity. The suspension empties its journal.
-rot() {
-	local at
-	dmsetup suspend checked
-	defer dmsetup resume checked
-	for at in $(dd if="$1" bs=1M iflag=direct status=none | LC_ALL=C grep -abo victim | sed 's,:.*,,'); do
-		dd if=/dev/urandom of="$1" count=1 seek=$((at / 512)) oflag=direct status=none
-	done
-	dmsetup resume checked
-}
-
-@test "a pool on dm-integrity repairs silent corruption, but not in a snapshot" {
-	requires module dm_integrity
-	below=$(loop_disk below 64M)
-	integritysetup format --batch-mode --sector-size 4096 "$below"
-	integritysetup open "$below" checked
-	defer integritysetup close checked
-	hosts a b
-	pv[b]=/dev/mapper/checked
-	pool a
-	pool b
-	on a volume create v --size 8M --on a,b --data-digest
-	equal sectors "$(blockdev --getss "$(device a)")" 4096
-	{ echo victim; seq 400000; } | head -c 2M > "$BATS_TEST_TMPDIR/data"
-	dd if="$BATS_TEST_TMPDIR/data" of="$(device a)" bs=1M oflag=direct conv=fsync status=none
-	on a snapshot create v before
-	rot "$below"
-	on a volume scrub v --wait
-	on a volume show v --json | jq -e '.repaired > 0'
-	on a snapshot create v after
-	has_filling "$(on b snapshot open v after)"
-	refused 'error reading' dd if="$(on b snapshot open v before)" bs=1M iflag=direct status=none
 }

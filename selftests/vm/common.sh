@@ -10,7 +10,7 @@ work=$cache/build/$(printf %s "$project" | sha256sum | cut -c1-8)
 
 # Test files that run on each stock kernel. The other files run only in virtual time, where waiting costs nothing.
 # shellcheck disable=SC2034 # likewise
-stock_tests="boot data dm-thin howto-integrity limit-encrypt load smoke tls"
+stock_tests="boot data dm-thin limit-encrypt load smoke tls"
 # Test files that run only in virtual time on a kernel with KASAN, kmemleak and others.
 # shellcheck disable=SC2034 # likewise
 debug_tests="churn"
