@@ -69,7 +69,7 @@ static void known_sums(void)
 	CHECK(dstb_sum_of(block) == DSTB_SUM_OF_ZEROES, "%#x", dstb_sum_of(block));
 	for (u32 i = 0; i < sizeof(block); i++)
 		block[i] = i % 251;
-	CHECK(dstb_sum_of(block) == 0x719077fc, "%#x", dstb_sum_of(block));
+	CHECK(dstb_sum_of(block) == 0x556581c4, "%#x", dstb_sum_of(block));
 	CHECK(dstb_sum_from_crc(~0U) == 1 && dstb_sum_from_crc(DSTB_SUM_MASK) == 1,
 	      "no block has the unknown sum");
 }
@@ -133,6 +133,27 @@ static void flipped_bits(void)
 		CHECK(dstb_sum_of(block) != sum, "bit %u of a block", bit);
 		block[bit / 8] ^= 1 << bit % 8;
 	}
+}
+
+/* Each version of a structure that ends with its own CRC32C has the same CRC32C. */
+static u32 sum_of_structures(u32 bytes)
+{
+	u8 block[DSTB_SUM_BYTES];
+	__le32 crc;
+
+	for (u32 i = 0; i < sizeof(block); i++)
+		block[i] = lrand48();
+	for (u8 *at = block; at < block + sizeof(block); at += bytes) {
+		crc = cpu_to_le32(~crc32c(~0U, at, bytes - sizeof(crc)));
+		memcpy(at + bytes - sizeof(crc), &crc, sizeof(crc));
+	}
+	return dstb_sum_of(block);
+}
+
+static void blocks_with_crcs(void)
+{
+	for (u32 bytes = 128; bytes <= DSTB_SUM_BYTES; bytes *= 2)
+		CHECK(sum_of_structures(bytes) != sum_of_structures(bytes), "%u bytes", bytes);
 }
 
 /* ---- the place of the table ---- */
@@ -221,6 +242,7 @@ int main(int argc, char **argv)
 	known_sums();
 	known_sector();
 	flipped_bits();
+	blocks_with_crcs();
 	for (u32 i = 0; i < CASES; i++) {
 		round_trip();
 		other_owners();
