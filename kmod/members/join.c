@@ -119,7 +119,7 @@ static int keep_data(struct dstb_node *node)
 	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	int err = 0;
 
-	if (wi->sums->on && READ_ONCE(node->sums.was_skipped))
+	if (wi->sums->on && (READ_ONCE(node->sums.was_skipped) || !dstb_node_in_sync(node)))
 		err = dstb_bitmap_merge(wi, node, true);
 	return err ?: dstb_missed_track(wi, node, false);
 }

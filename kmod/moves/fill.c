@@ -547,7 +547,9 @@ static void sum_batch(struct dstb_fill *fill)
 									 __ffs(left)));
 	}
 	/* No write waits for this batch. Its bits would only lengthen the resync after a crash. */
-	fill->switching.has_sums = fill->background && sums->on && dstb_sums_store(sums);
+	fill->switching.has_sums = fill->background && sums->on;
+	for (i = 0; fill->switching.has_sums && i < fill->nr; i++)
+		fill->switching.has_sums = dstb_sums_store_extent(sums, fill->switches[i].extent);
 }
 
 static void fill_batch(struct dstb_fill *fill)

@@ -250,7 +250,8 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
 	/* Sums that change later belong to writes, whose bits go to the new holders. */
-	dstb_sums_store(moves->members->wi->sums);
+	for (i = 0; i < batch->nr && moves->members->wi->sums->on; i++)
+		dstb_sums_store_extent(moves->members->wi->sums, batch->switches[i].extent);
 	each_move(moves, batch, lock_extent);
 	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
 		finish_copy(&batch->each[i], end);

@@ -300,8 +300,11 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 {
 	struct dstb_node_set *set = members->set;
 	struct dstb_extent_locks *locks = &members->wi->locks;
-	u32 left = s->to.written & ~from->written;
+	u32 left = s->to.written & ~from->written, i;
 
+	for (i = 0; i < s->to.nr; i++)
+		if (dstb_extent_find(from, dstb_slot_node(s->to.slots[i])) == from->nr)
+			dstb_stale_hand_on(members->wi, s->extent, holder(members, &s->to, i));
 	if (!left)
 		dstb_extent_lock_set(locks, s->extent, DSTB_LOCK_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to, holders);

@@ -472,6 +472,7 @@ bool dstb_may_be_newer(const struct dstb_write_intent *wi, const struct dstb_nod
 		       u64 address, u64 sector);
 void dstb_stale_add(struct dstb_write_intent *wi, const struct dstb_node *node, u32 first,
 		    const unsigned long *bits, u32 nr);
+void dstb_stale_hand_on(struct dstb_write_intent *wi, u32 extent, const struct dstb_node *node);
 void dstb_stale_after_crash(struct dstb_write_intent *wi);
 void dstb_stale_review(struct dstb_write_intent *wi);
 

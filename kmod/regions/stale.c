@@ -76,11 +76,22 @@ void dstb_stale_add(struct dstb_write_intent *wi, const struct dstb_node *node, 
 	if (!wi->sums->on || find_next_bit(wi->bits, end, first) >= end)
 		return;
 	doubt(wi->set, node);
+	/* The next primary must know that, too. With parity, no other holder's sums reach it. */
+	wi->sums->state.rescued |= node && !dstb_has_parity(&wi->set->map.geo);
 	/* A resync that is under way must not count for its region. */
 	WRITE_ONCE(wi->all_unclean_gen, wi->all_unclean_gen + 1);
 	for_each_set_bit_from(i, wi->bits, end)
 		if (!bits || test_bit(i - first, bits))
 			mark(wi, i);
+}
+
+/* Notes that a move gives a node shards that may be newer than their sums. Needs set->lock. */
+void dstb_stale_hand_on(struct dstb_write_intent *wi, u32 extent, const struct dstb_node *node)
+{
+	u32 end = dstb_extent_region(wi, extent + 1);
+
+	if (find_next_bit(wi->stale, end, dstb_extent_region(wi, extent)) < end)
+		doubt(wi->set, node);
 }
 
 /* Makes all marked regions stale, while a volume is assembled. The recent writes count. */

@@ -98,7 +98,7 @@ static int read_holder(struct dstb_copier *copier, u32 sum, bool all)
 
 	for (i = 0; leg < 0 && i < place->nr_legs; i++) {
 		node = dstb_run_node(copier, i);
-		if ((!sum || is_named(copier->sync, node)) &&
+		if ((!sum || place->nr_sectors != DSTB_PART || is_named(copier->sync, node)) &&
 		    has_data(copier->sync, node, copier->address, place->nr_sectors) &&
 		    try_holder(copier, &place->legs[i], place->nr_sectors, all))
 			leg = i;

@@ -77,14 +77,26 @@ static bool has_sector_holder(const struct findings *f, const struct dstb_row *r
 	return false;
 }
 
+/* Nothing can verify the shards that may be newer. With their old sums they would turn wrong. */
+static void forget_unsure(const struct findings *f, const struct dstb_row *row)
+{
+	unsigned long shards = dstb_sync_is_valid(f->copier) ? row->unsure : 0;
+	u32 shard;
+
+	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
+		dstb_sums_forget(f->copier->sync->wi->sums, row->address, shard);
+}
+
 /* Sums the shards of a row that agree: those that may be newer, and those without a sum (C20). */
 static void sum_row(const struct findings *f, const struct dstb_row *row)
 {
 	const struct dstb_rows *s = f->copier->rows;
 	u32 read = dstb_extent_shards(s->word.geo, &f->h.entry, row->done), shards = row->unsure;
 
-	if (dstb_row_error(s, row) || row->agreement != DSTB_SHARDS_COMPARED)
+	if (dstb_row_error(s, row) || row->agreement != DSTB_SHARDS_COMPARED) {
+		forget_unsure(f, row);
 		return;
+	}
 	if (read == dstb_all_shards(s->word.geo) && !dstb_run_is_disputed(f->copier, row->address))
 		shards = read & ~row->verified;
 	atomic64_add(hweight16(row->unsure) * DST_DISK_ROW, &s->path->wi->sums->resummed);
@@ -139,6 +151,7 @@ static int scrub_with(struct findings *f, u32 holders)
 			break;
 		if (dstb_row_error(s, row) && row->agreement != DSTB_SHARDS_DIFFER) {
 			f->unreadable |= !dstb_erased_shards(copier->sync->wi, row->address);
+			forget_unsure(f, row);
 			continue;
 		}
 		f->bad |= dstb_row_error(s, row) ? 0 : row->bad;

@@ -204,6 +204,21 @@ struct dstb_sums_page *dstb_page_try_get(struct dstb_sums *sums, u64 address, u3
 	return pin(sums, address, shard, NULL) ?: add_page(sums, address, shard);
 }
 
+/*
+ * Adds a page to the cache, beyond its limit and from the reserves of the kernel. All others may be
+ * pinned by writes that wait for the caller. Any context.
+ */
+void dstb_cache_overdraw(void)
+{
+	struct dstb_sums_page *page = page_new(GFP_ATOMIC | __GFP_NOWARN);
+
+	if (!page)
+		return;
+	atomic_long_inc(&nr_pages);
+	guard(spinlock_irqsave)(&lists_lock);
+	list_add(&page->list, &clean_pages);
+}
+
 /* Lets the write-back store some sectors of a pinned page. Needs page->lock. */
 void dstb_page_note_change(struct dstb_sums_page *page, u8 sectors)
 {
@@ -222,11 +237,34 @@ void dstb_page_note_change(struct dstb_sums_page *page, u8 sectors)
 		dstb_meta_later(&sums->work, DSTB_WRITE_BACK);
 }
 
-/* Moves the pages that wait for the write-back to @pages. Each needs dstb_page_stored(). */
+/* Moves the pages that wait for the next round to @pages. Each needs dstb_page_stored(). */
 void dstb_cache_take_changed(struct dstb_sums *sums, struct list_head *pages)
 {
 	guard(spinlock_irq)(&lists_lock);
 	list_splice_init(&sums->changed, pages);
+}
+
+/* Likewise, all changed pages of an extent. Needs the store_lock. */
+void dstb_cache_take_extent(struct dstb_sums *sums, u32 extent, struct list_head *pages)
+{
+	const struct dstb_geometry *geo = &sums->set->map.geo;
+	u64 first = dstb_extent_sectors(geo, extent), end = first + dstb_extent_sectors(geo, 1), at;
+	struct dstb_sums_page *page;
+	u32 shard;
+
+	for (shard = 0; shard < dstb_nr_shards(geo); shard++) {
+		for (at = first; at < end; at += dstb_page_sectors(sums)) {
+			page = pin(sums, at, shard, NULL);
+			if (!page)
+				continue;
+			scoped_guard(spinlock_irq, &page->lock) {
+				guard(spinlock)(&lists_lock);
+				if (page->unstored)
+					list_move_tail(&page->list, pages);
+			}
+			dstb_page_put(page);
+		}
+	}
 }
 
 /* Takes a page back from the write-back, which has failed to store the @missed sectors. */
@@ -307,6 +345,7 @@ int dstb_cache_add_volume(struct dstb_sums *sums)
 
 	INIT_LIST_HEAD(&sums->reserve);
 	INIT_LIST_HEAD(&sums->changed);
+	INIT_LIST_HEAD(&sums->round);
 	sums->hash_bits = clamp(fls64(pages), 8, MAX_HASH_BITS);
 	sums->buckets = kvcalloc(BIT(sums->hash_bits), sizeof(*sums->buckets), GFP_KERNEL);
 	if (!sums->buckets)

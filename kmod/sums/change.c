@@ -8,6 +8,7 @@
 
 #define STEP	32U		/* blocks that are summed before the page is locked */
 #define RETRY	(HZ / 100 ?: 1)	/* nobody tells when a page is unpinned, or memory is free */
+#define PATIENCE 100		/* retries */
 
 /**
  * dstb_page_get() - pin the page that has the sum of an address
@@ -21,11 +22,14 @@
 struct dstb_sums_page *dstb_page_get(struct dstb_sums *sums, u64 address, u32 shard)
 {
 	struct dstb_sums_page *page = dstb_page_try_get(sums, address, shard);
+	u32 tries = 0;
 
 	if (likely(page))
 		return page;
 	atomic_inc(&sums->starved);
 	do {
+		if (!(++tries % PATIENCE))
+			dstb_cache_overdraw();
 		/* The worker does not run in a freeze, or in a stop. */
 		if (!current->bio_list && percpu_ref_is_dying(sums->requests))
 			dstb_sums_store(sums);

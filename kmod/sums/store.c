@@ -201,19 +201,27 @@ static int compare_pages(void *unused, const struct list_head *first,
 	return a->shard != b->shard ? a->shard > b->shard : a->address > b->address;
 }
 
-static bool store_all(struct dstb_sums *sums)
+static void begin_round(struct dstb_sums *sums)
 {
-	LIST_HEAD(pages);
+	dstb_cache_take_changed(sums, &sums->round);
+	list_sort(NULL, &sums->round, compare_pages);
+}
+
+/* Stores @pages, or at most so many @batches of them. */
+static bool store_pages(struct dstb_sums *sums, struct list_head *pages, u32 batches)
+{
 	bool ok = true;
 
-	dstb_cache_take_changed(sums, &pages);
-	if (list_empty(&pages))
+	lockdep_assert_held(&sums->store_lock);
+	if (list_empty(pages))
 		return true;
-	list_sort(NULL, &pages, compare_pages);
-	while (!list_empty(&pages))
-		ok &= store_batch(sums, &pages);
+	for (; batches && !list_empty(pages); batches--)
+		ok &= store_batch(sums, pages);
+	sums->round_failed |= !ok;
 	sums->turns = 2;
-	sums->ops->stored(sums->set);
+	dstb_meta_later(&sums->work, DSTB_WRITE_BACK);
+	if (list_empty(pages))
+		sums->ops->stored(sums->set);
 	return ok;
 }
 
@@ -226,24 +234,49 @@ static bool store_all(struct dstb_sums *sums)
  */
 bool dstb_sums_store(struct dstb_sums *sums)
 {
-	bool ok;
-
 	guard(mutex)(&sums->store_lock);
-	ok = store_all(sums);
-	if (sums->on)
-		dstb_meta_later(&sums->work, DSTB_WRITE_BACK);
-	return ok;
+	begin_round(sums);
+	return store_pages(sums, &sums->round, U32_MAX);
 }
 
-/* Returns true if a region has been stale at any time since the last review. */
-static bool is_any_stale(struct dstb_node_set *set)
+/* Like dstb_sums_store(), for one extent. It waits for one batch of the write-back at most. */
+bool dstb_sums_store_extent(struct dstb_sums *sums, u32 extent)
 {
+	LIST_HEAD(pages);
+
+	guard(mutex)(&sums->store_lock);
+	dstb_cache_take_extent(sums, extent, &pages);
+	return store_pages(sums, &pages, U32_MAX);
+}
+
+/* Returns true if all that had changed is stored. A freeze does not wait for the whole round. */
+static bool run_round(struct dstb_sums *sums)
+{
+	scoped_guard(mutex, &sums->store_lock) {
+		sums->ops->review(sums->set);
+		sums->round_failed = false;
+		begin_round(sums);
+	}
+	while (!percpu_ref_is_dying(sums->requests) || atomic_read(&sums->starved)) {
+		guard(mutex)(&sums->store_lock);
+		if (list_empty(&sums->round))
+			return !sums->round_failed;
+		store_pages(sums, &sums->round, 1);
+	}
+	return false;
+}
+
+/* Returns true if a region has been stale since the last review. If not, a rescue is over. */
+static bool is_any_stale(struct dstb_sums *sums)
+{
+	struct dstb_node_set *set = sums->set;
 	u32 i;
 
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		if (set->nodes[i]->sums.is_stale)
 			return true;
+	sums->state.rescued = false;
 	return false;
 }
 
@@ -257,14 +290,12 @@ static bool let_exports_forget(struct dstb_sums *sums)
 	bool ok = true;
 	u32 i;
 
-	if (is_any_stale(set))
+	if (is_any_stale(sums))
 		return false;
-	scoped_guard(spinlock_irq, &set->lock)
-		sums->state.rescued = false;
 	/* Look again afterwards: the node may just have returned with stale regions. */
 	for (i = 0; i < set->nr_data; i++)
 		if (dstb_node_serves_all(set->nodes[i]))
-			ok &= !is_any_stale(set) && dstb_node_forget_recent(set->nodes[i]);
+			ok &= !is_any_stale(sums) && dstb_node_forget_recent(set->nodes[i]);
 	return ok;
 }
 
@@ -275,9 +306,10 @@ void dstb_sums_work_fn(void *arg)
 	bool more = true;
 
 	if (percpu_ref_tryget(sums->requests)) {
+		bool ok = run_round(sums);
+
 		scoped_guard(mutex, &sums->store_lock) {
-			sums->ops->review(sums->set);
-			if (store_all(sums) && sums->on && sums->turns)
+			if (ok && sums->on && sums->turns)
 				sums->turns -= let_exports_forget(sums);
 			more = READ_ONCE(sums->nr_changed) || (sums->on && sums->turns);
 		}

@@ -122,15 +122,17 @@ struct dstb_sums_ops {
  * @buckets:	the hash table of its pages
  * @hash_bits:	log2 of its length
  * @reserve:	its clean reserved pages. Under the lock of the cache, like the next two
- * @changed:	the pages for the next write-back
+ * @changed:	the pages for the next round of the write-back
  * @nr_changed:	how many pages are not clean
  * @starved:	tasks that wait for a page
  * @moves:	the moves under way. Under set->lock
  * @buffers:	memory to read one page
  * @wq:		runs @work, and requests that have met a mismatch. These wait only for disks
  * @work:	the write-back
- * @store_lock:	one write-back at a time; protects the next three
- * @batch:	its memory
+ * @store_lock:	one batch is stored at a time; protects the next five
+ * @round:	the pages that the write-back has taken, but not yet stored
+ * @round_failed: a page could not be stored since @work has taken them
+ * @batch:	memory for one batch
  * @count:	of the last stamp
  * @turns:	how often the exports are still to be told to forget (C18)
  * @resummed:	sectors that have got a new sum because they may have been newer (C17)
@@ -151,7 +153,9 @@ struct dstb_sums {
 	mempool_t buffers;
 	struct workqueue_struct *wq;
 	struct dstb_meta_work work;
-	struct mutex store_lock; /* protects batch, count, turns */
+	struct mutex store_lock; /* protects the write-back */
+	struct list_head round;
+	bool round_failed;
 	struct dstb_sums_batch *batch;
 	u64 count;
 	u32 turns;
@@ -244,6 +248,8 @@ struct dstb_sums_page *dstb_page_try_get(struct dstb_sums *sums, u64 address, u3
 void dstb_page_note_change(struct dstb_sums_page *page, u8 sectors);
 void dstb_page_stored(struct dstb_sums_page *page, u8 missed);
 void dstb_cache_take_changed(struct dstb_sums *sums, struct list_head *pages);
+void dstb_cache_take_extent(struct dstb_sums *sums, u32 extent, struct list_head *pages);
+void dstb_cache_overdraw(void);
 bool dstb_sums_are_stored(struct dstb_sums *sums, u64 address, u64 nr_sectors);
 void dstb_cache_empty(struct dstb_sums *sums);
 int dstb_cache_add_volume(struct dstb_sums *sums);
@@ -265,6 +271,7 @@ int dstb_sums_hand_on(struct dstb_sums *sums, u64 address, u32 nr_sectors);
 
 /* store.c */
 bool dstb_sums_store(struct dstb_sums *sums);
+bool dstb_sums_store_extent(struct dstb_sums *sums, u32 extent);
 void dstb_sums_work_fn(void *arg);
 struct dstb_sums_batch *dstb_sums_batch_alloc(void);
 

@@ -50,20 +50,30 @@ static bool has_node(const struct dstb_tables *tables, const struct dstb_node *n
 	return false;
 }
 
+static bool gets_writes(const struct dstb_sums_page *page, const struct dstb_node *node)
+{
+	u32 shift = dstb_geometry_region_shift(&node->set->map.geo), at;
+
+	for (at = 0; at < dstb_page_sectors(page->sums); at += DSTB_GRANULE)
+		if (dstb_node_gets_writes(node, (page->address + at) >> shift))
+			return true;
+	return false;
+}
+
 static void add_holders(struct dstb_tables *tables, const struct dstb_extent *entry, bool are_new,
 			bool stores)
 {
 	const struct dstb_sums_page *page = tables->page;
 	struct dstb_node_set *set = page->sums->set;
-	u32 region = page->address >> dstb_geometry_region_shift(&set->map.geo), i;
 	bool has_parity = dstb_has_parity(&set->map.geo);
 	struct dstb_node *node;
+	u32 i;
 
 	for (i = 0; i < entry->nr && tables->nr < ARRAY_SIZE(tables->all); i++) {
 		node = set->nodes[dstb_slot_node(entry->slots[i])];
 		if ((has_parity && entry->shards[i] != page->shard) || has_node(tables, node))
 			continue;
-		if (!dstb_node_gets_writes(node, region)) {
+		if (!gets_writes(page, node)) {
 			if (stores)
 				WRITE_ONCE(node->sums.was_skipped, true);
 			continue;
