@@ -31,7 +31,7 @@ static uint checksum_cache_mb;
 static unsigned long most_pages(void)
 {
 	u64 bytes = (u64)READ_ONCE(checksum_cache_mb) << 20 ?:
-		    (u64)totalram_pages() << PAGE_SHIFT >> 6;
+		    (u64)totalram_pages() << PAGE_SHIFT >> 3;
 
 	return div_u64(bytes, DSTB_PAGE_BYTES + sizeof(struct dstb_sums_page));
 }
@@ -156,7 +156,7 @@ static int set_limit(const char *text, const struct kernel_param *param)
 }
 
 module_param_call(checksum_cache_mb, set_limit, param_get_uint, &checksum_cache_mb, 0644);
-MODULE_PARM_DESC(checksum_cache_mb, "MiB for the checksums of all volumes; 0: 1/64 of the memory");
+MODULE_PARM_DESC(checksum_cache_mb, "MiB for the checksums of all volumes; 0: 1/8 of the memory");
 
 /* ---- pages ---- */
 
@@ -231,7 +231,7 @@ void dstb_page_note_change(struct dstb_sums_page *page, u8 sectors)
 		return;
 	guard(spinlock)(&lists_lock);
 	list_move_tail(&page->list, &sums->changed);
-	if (++sums->nr_changed > most_pages() / 4)
+	if (++sums->nr_changed > most_pages() / 2)
 		dstb_meta_now(&sums->work);
 	else
 		dstb_meta_later(&sums->work, DSTB_WRITE_BACK);
