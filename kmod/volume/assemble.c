@@ -623,6 +623,22 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	return err;
 }
 
+/* An extent that has lost all its data may have no holder in sync, and has nothing to compare. */
+static void skip_lost_extents(struct dstb_write_intent *wi)
+{
+	const struct dstb_map *map = &wi->set->map;
+	u32 extent, nr;
+
+	for_each_set_bit(nr, wi->unclean, map->nr_lost ? wi->nr_regions : 0) {
+		extent = dstb_region_extent(wi, nr);
+		if (!(dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST) ||
+		    dstb_map_written(map, extent))
+			continue;
+		__clear_bit(nr, wi->unclean);
+		__clear_bit(nr, wi->stale);
+	}
+}
+
 static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct dstb_write_intent *wi = &vol->wi;
@@ -641,6 +657,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	if (vol->sums.on &&
 	    (vol->sums.state.rescued || !(vol->set.core->record.flags & DST_DISK_CLEAN)))
 		dstb_stale_after_crash(wi);
+	skip_lost_extents(wi);
 	return err;
 }
 
