@@ -419,7 +419,7 @@ load ../lib/volumes
 	sleep 2
 	echo after >> "$fs/file"
 	umount "$fs"
-	dstctl volume assemble v /dev/a
+	retry 5 dstctl volume assemble v /dev/a
 	defer _volume_gone v init
 	mounted /dev/dst/v "$fs"
 	equal file "$(paste -s "$fs/file")" $'before\tafter'

@@ -20,7 +20,7 @@ coded() {
 	policies spread
 	disks=()
 	for ((n = 0; n < $3; n++)); do sim_disk $n && disks+=("/dev/sim$n"); done
-	volume v --policy spread --param "data=$1" --param "parity=$2" --size "${size:-12M}" "${disks[@]}" "${@:4}"
+	volume v --policy spread --param "data=$1" --param "parity=$2" --size "${size:-12M}" ${checksums:+--checksums "$checksums"} "${disks[@]}" "${@:4}"
 	patterns 4
 	put "$old" /dev/dst/v
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Shards that have changed silently. DST must find them, and must not spread them.
+# Shards without checksums that have changed silently. DST must find them, and must not spread them.
 # shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -8,7 +8,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/parity
 
-export BATS_TEST_TIMEOUT=3000
+export BATS_TEST_TIMEOUT=3000 checksums=off
 
 @test "with two parities, a scrub finds each wrong shard, and repairs it" {
 	dmesg_allow 'volume v: scrub: '

@@ -152,7 +152,7 @@ repairs_around() {
 }
 
 @test "a scrub finds and counts once the differences around a sector that no copy can read" {
-	on_sims mirror 3
+	on_sims mirror 3 --checksums off
 	for nr in 0 1 2; do bad $nr 801; done
 	for sector in 100 1500 3000; do simdisk 1 garble $((2048 + sector)); done
 	not dstctl volume scrub v --wait
@@ -162,7 +162,7 @@ repairs_around() {
 }
 
 @test "a wrong copy that the repair of a bad sector has spread overwrites no good one unless a person accepts that" {
-	on_sims mirror 3
+	on_sims mirror 3 --checksums off
 	bad 0 1500
 	simdisk 1 garble $((2048 + 1500))
 	for nr in 1 2; do simdisk $nr delay 30000 30000; done
@@ -182,7 +182,7 @@ repairs_around() {
 }
 
 @test "the repair of a bad sector leaves a copy its version of the other sectors in that block" {
-	on_sims mirror 2 --block-size 4096
+	on_sims mirror 2 --checksums off --block-size 4096
 	simdisk 0 garble $((2048 + 1496))
 	bad 1 1499
 	not dstctl volume scrub v --wait
@@ -228,7 +228,8 @@ repairs_around() {
 	dm_hole flaw /dev/a 800 8
 	eio writes $((800 * 512))
 	sleep 45
-	status_says "DEGRADED: some data can't be written"
+	status_says DEGRADED
+	status_says "writes have failed in 4k"
 	dstctl metrics | grep '^dst_volume_unwritable_bytes.* 4096$'
 	dm_heal flaw /dev/a
 	retry 15 healthy
@@ -329,7 +330,7 @@ read_overwrites() {
 }
 
 @test "a read without an answer does not overwrite a copy that a scrub has found to differ" {
-	on_sims mirror 2
+	on_sims mirror 2 --checksums off
 	simdisk 1 garble $((2048 + 20))
 	not dstctl volume scrub v --wait
 	retries 0 17

@@ -26,7 +26,8 @@ sector() { dd if=/dev/dst/v bs=512 skip="$1" count=1 iflag=direct status=none; }
 sim() { echo "$*" > /sys/module/simdisk/parameters/command; }
 # spoil N SECTOR NUMBER: disk N can't read these sectors of the volume
 spoil() { sim "$1" bad $((2048 + $2)) "$3"; }
-# behind [CACHE]: v is a mirror of the disks 0 and 1, which have $mib MiB, and has $old. Node 1 is suspended
+# behind [CACHE]: v is a mirror of the disks 0 and 1, which have $mib MiB, and has $old. Node 1 is suspended.
+# With checksums=off, its old version of a lost sector does not count
 behind() {
 	requires module simdisk
 	modprobe simdisk
@@ -36,7 +37,7 @@ behind() {
 		defer sim "$nr" remove
 		sim "$nr" delay 100 100
 	done
-	volume v --policy mirror /dev/sim0 /dev/sim1
+	volume v --policy mirror --checksums "${checksums:-on}" /dev/sim0 /dev/sim1
 	patterns 8
 	put "$old" /dev/dst/v
 	in_sync v
@@ -202,7 +203,7 @@ scattered() {
 }
 
 @test "a write to a lost sector fails if the last copy can't flush it, and the sector stays lost" {
-	lose 1
+	checksums=off lose 1
 	dstctl node suspend v 1
 	sim 0 fail 4
 	within 10 not zero 800
@@ -228,7 +229,7 @@ scattered() {
 }
 
 @test "a resync and a scrub leave a lost sector of the other copy alone, and never serve it" {
-	lose
+	checksums=off lose
 	dstctl volume scrub v --repair --source 0 --accept-data-loss --wait || true
 	volume_is v scrub_errors 0
 	volume_is v repaired 0
@@ -274,7 +275,7 @@ scattered() {
 }
 
 @test "all lost sectors are listed, and a scrub does not hide them" {
-	behind
+	checksums=off behind
 	zero 0
 	spoil 0 60 10
 	spoil 0 1001 1

@@ -39,7 +39,7 @@ held_by() { [ "$(holders | wc -w)" = "$1" ]; }
 rot() { sim "$1" bad "$(place "$1")" 8; }
 # heals_around: node $good is away while the other copy has the bad sectors, and the volume heals
 heals_around() {
-	filled 4 spread --param heal=5
+	filled 4 spread --param heal=5 --checksums "${checksums:-on}"
 	rot "$sick"
 	dstctl node suspend v "$good"
 	"$@"
@@ -76,8 +76,16 @@ heals_around() {
 	got "$old" /dev/dst/v
 }
 
-@test "a holder that has missed a write nearby keeps its version, which only the operator can accept" {
+@test "a holder that has missed a write nearby restores a lost sector that matches its checksum" {
 	heals_around dd if="$BATS_TEST_TMPDIR/old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	dstctl node resume v "$good"
+	in_time volume_is v lost 0
+	got "$old" /dev/dst/v
+	in_time held_by 2
+}
+
+@test "without checksums, such a holder keeps its version, which only the operator can accept" {
+	checksums=off heals_around dd if="$BATS_TEST_TMPDIR/old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
 	dstctl node resume v "$good"
 	sleep 130
 	dstctl volume resize v --size 5M
@@ -94,7 +102,7 @@ heals_around() {
 }
 
 @test "a suspect extent heals each loss, and keeps all its holders" {
-	filled 5 spread --param heal=5
+	filled 5 spread --param heal=5 --checksums off
 	spoil "/dev/sim$sick" $((($(place "$sick") - 2048) * 512)) 4096
 	not dstctl volume scrub v --wait
 	dstctl node suspend v "$good"
@@ -119,7 +127,7 @@ heals_around() {
 }
 
 @test "copies that differ all stay until a repair, also across a restart" {
-	filled 3 mirror
+	filled 3 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 	stop v
@@ -136,7 +144,7 @@ heals_around() {
 }
 
 @test "a disk that is replaced stays while the copies differ" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 	refused "only good version" dstctl node replace v 1 /dev/sim2 --wait
@@ -148,7 +156,7 @@ heals_around() {
 }
 
 @test "a repair from the wrong source overwrites nothing after it was stopped" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	sim 1 hang 1
 	dstctl volume scrub v --repair --source 0 --accept-data-loss
@@ -280,7 +288,7 @@ no_majority() {
 }
 
 @test "a copy that is added after a scrub has found a difference makes no majority" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 	dstctl node add v /dev/sim2
@@ -290,7 +298,7 @@ no_majority() {
 
 # mismatched N: a scrub has found that node 0 of N differs from the others
 mismatched() {
-	filled "$1" mirror
+	filled "$1" mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 }
@@ -403,7 +411,7 @@ keeps_version() {
 }
 
 @test "so does one that a move has made" {
-	filled 3 spread --param heal=5
+	filled 3 spread --param heal=5 --checksums off
 	spoil "/dev/sim$sick" $((($(place "$sick") - 2048) * 512)) 4096
 	not dstctl volume scrub v --wait
 	dstctl node suspend v "$sick"
@@ -465,7 +473,7 @@ renew() {
 }
 
 @test "a disk that was rolled back keeps no version of mismatched sectors" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	dd if=/dev/sim0 of=/dev/sim4 bs=1M iflag=direct oflag=direct status=none
 	rewrite 100
 	spoil /dev/sim0 $((800 * 512)) 4096
@@ -481,7 +489,7 @@ renew() {
 @test "a resync waits for the operator where the copies differ in too many places" {
 	policies mirror
 	all=("$(disk a 40)" "$(disk b 40)")
-	volume v --size 32M --policy mirror "${all[@]}"
+	volume v --size 32M --checksums off --policy mirror "${all[@]}"
 	patterns 32
 	put "$old" /dev/dst/v
 	quiet v
@@ -507,7 +515,7 @@ renew() {
 }
 
 @test "the repair of a bad sector does not end the warning about a difference" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 	rot 1
@@ -518,7 +526,7 @@ renew() {
 }
 
 @test "what a hung disk has not read is not overwritten" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	sim 1 hang 3
 	dstctl volume scrub v
@@ -532,7 +540,7 @@ renew() {
 }
 
 @test "the warning about a difference can be ended when only one copy is left" {
-	filled 2 mirror
+	filled 2 mirror --checksums off
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 	dstctl node suspend v 0

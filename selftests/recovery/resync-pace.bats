@@ -71,7 +71,7 @@ scrubs_fast() {
 	spoil /dev/b $((40 << 20)) 4096
 	dmesg_allow 'volume v: scrub: '
 	began=$(now_ms)
-	refused differ dstctl volume scrub v --wait
+	dstctl volume scrub v --wait | grep "4k differed and were repaired"
 	echo "$(($(now_ms) - began)) ms"
 	[ $(($(now_ms) - began)) -lt 6400 ]
 	volume_is v scrub_errors 4096
@@ -110,7 +110,7 @@ scrubs_fast() {
 	[ "$(volume_field v scrub_done)" -lt $((24 << 20)) ]
 	retry 60 volume_is v scrub_done "$(volume_field v scrub_total)"
 	volume_is v scrub_skipped 0
-	volume_is v scrub_errors $((32 * 512))
+	volume_is v scrub_errors $((32 * 4096))
 }
 
 @test "regions with one copy left are resynced first, and their node does not wait for the other one" {

@@ -577,7 +577,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 }
 
 @test "an asynchronous copy can be the source of a repair" {
-	two_sites 16
+	two_sites 16 --checksums off
 	patterns 4
 	put "$old" /dev/dst/v
 	sleep 5
@@ -588,7 +588,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 }
 
 @test "a new asynchronous copy keeps its version of mismatched sectors" {
-	two_sites 16
+	two_sites 16 --checksums off
 	patterns 4
 	put "$old" /dev/dst/v
 	sleep 5
@@ -635,8 +635,8 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	because 2 write-behind asynchronous
 	dstctl volume scrub v --wait
 	spoil /dev/c 8192 512
-	not dstctl volume scrub v --wait
-	dstctl volume scrub v --repair --accept-data-loss --wait
+	dstctl volume scrub v --wait | grep "4k differed and were repaired"
+	dstctl volume scrub v --wait | grep "nothing differs"
 	dstctl node replace v 0 "$(disk n 32)" --wait
 	remote d "$(disk d 32)"
 	dstctl node replace v 2 "dst://$far/d" --wait
