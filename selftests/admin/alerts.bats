@@ -116,10 +116,10 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 @test "scrub --all compares each mirror, and differences are told" {
 	export prefilled=1
 	warning_allow 'is left out: it is'
-	local_pair 8
+	local_pair 8 --checksums off
 	policies linear
 	disk c 8 > /dev/null
-	volume plain --policy linear /dev/c
+	volume plain --policy linear /dev/c --checksums off
 	monitored
 	spoil /dev/b 4096 4096
 	equal started "$(dstctl volume scrub --all --json | jq -c .started)" '["v"]'

@@ -371,7 +371,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	retry 10 grep -q "^w .* HEALTHY" "$BATS_TEST_TMPDIR/watch"
 	sleep 2
 	# The output may also contain w in the state attaching. But no line is repeated, although the command checks every second.
-	equal "last line" "$(tail -n 1 "$BATS_TEST_TMPDIR/watch")" "  0  $b  in-sync"
+	equal "last line" "$(tail -n 1 "$BATS_TEST_TMPDIR/watch")" "  last scrub: never"
 	equal "of w, twice" "$(grep -A 1 --no-group-separator "^w " "$BATS_TEST_TMPDIR/watch" | paste - - | uniq -d)" ""
 	equal "of v" "$(grep -c "^v .* HEALTHY" "$BATS_TEST_TMPDIR/watch")" $((1 + $(grep -c "^w " "$BATS_TEST_TMPDIR/watch")))
 	timeout 3 dstctl status --watch --json | head -n 1 | jq -e 'map(.name) == ["v", "w"]'

@@ -77,7 +77,7 @@ load ../lib/members
 	policies stripe mirror
 	for name in a b c d e; do disk $name 8 > /dev/null; done
 	volume s --policy stripe /dev/a /dev/b
-	equal stripe "$(dstctl status s)" $'s  14M  stripe: 1 copy on 2 nodes  HEALTHY: no redundancy\n  0  /dev/a  in-sync\n  1  /dev/b  in-sync'
+	equal stripe "$(dstctl status s)" $'s  14M  stripe: 1 copy on 2 nodes  HEALTHY: no redundancy\n  0  /dev/a  in-sync\n  1  /dev/b  in-sync\n  last scrub: never'
 	volume v --policy mirror /dev/c /dev/d --witness /dev/e
 	in_sync v
 	status_says "^v  7M  mirror: 2 copies and a witness  HEALTHY: survives any 1 disk$"
