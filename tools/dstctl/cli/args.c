@@ -289,3 +289,18 @@ int parse_args(struct context *ctx, int argc, char **argv)
 	ctx->json = option(ctx, "json");
 	return 0;
 }
+
+/* Reads an option as an enum dst_switch. Returns false after an error. */
+bool take_switch(const struct context *ctx, const char *name, const char *on, const char *off,
+		 uint8_t *value)
+{
+	const char *word = option(ctx, name);
+
+	if (word && strcmp(word, on) && strcmp(word, off)) {
+		usage_error(ctx, "--%s: '%s' is neither '%s' nor '%s'", name, word, on, off);
+		return false;
+	}
+	if (word)
+		*value = strcmp(word, on) ? DST_OFF : DST_ON;
+	return true;
+}

@@ -94,6 +94,8 @@ struct context {
 const char *option(const struct context *ctx, const char *name);
 bool option_number(const struct context *ctx, const char *name, uint64_t min, uint64_t max,
 		   uint64_t *value);
+bool take_switch(const struct context *ctx, const char *name, const char *on, const char *off,
+		 uint8_t *value);
 bool option_size(const struct context *ctx, const char *name, uint64_t *bytes);
 bool option_bytes(const struct context *ctx, const char *name, bool is_rate, uint64_t *bytes);
 #define MAX_WEIGHT	1000000

@@ -51,8 +51,6 @@ json_t *broken_files(void);
 /* settings.c */
 bool config_mentions(const char *word);
 int check_rename(const struct context *ctx, const char *old, const char *name);
-bool take_switch(const struct context *ctx, const char *name, const char *on, const char *off,
-		 uint8_t *value);
 int update_saved(const char *kind, const char *id, const json_t *now, const char *const *keys);
 
 /* volume_services.c */
