@@ -159,6 +159,7 @@ static void replace_disk(void *arg)
 		node->health.behind_ms = 0;
 		node->health.absent_since = jiffies;
 		WRITE_ONCE(node->disk.machine, 0);
+		atomic64_set(&node->sums.repaired, 0);
 		uuid_gen(&node->disk.uuid);
 		export_uuid(uuid, &node->disk.uuid);
 		dstb_core_replace(members->set->core, node->index, dstb_disk_id(uuid));
