@@ -107,7 +107,7 @@ void behind_watch(void)
 	due = reached & unchecked & ~status->write_behind;
 	if (!due && now() > check.since + EVERY)
 		due = reached & status->write_behind & status->lagging;
-	due &= map_whole();
+	due &= map_whole() & ~damage_hot_disks();
 	if (!side_check_runs(&check, "the clone of a disk") && due && !oracle_may_lose_sectors() &&
 	    log_has('A'))
 		begin_check((unsigned int)__builtin_ctz(due));

@@ -32,6 +32,11 @@ static void wait_for_commands(void)
 
 /* ---- service ---- */
 
+static double time_for_bad_blocks(void)
+{
+	return oracle_has_spots() || damage_may_hinder() ? NOTICE : 0;
+}
+
 /* Writes a block and reads it, in a process of its own. */
 static pid_t probe_start(void)
 {
@@ -98,7 +103,7 @@ static bool wait_for_service(double seconds, bool repair)
 			say("the volume does not serve, and need not: %s", why);
 			return false;
 		}
-		if (now() > owed_since + volume_patience() + NOTICE * oracle_has_spots())
+		if (now() > owed_since + volume_patience() + time_for_bad_blocks())
 			finding("the volume does not serve, although disks %#x are healthy",
 				oracle_healthy());
 		if (now() > owed_since + volume_patience() / 2 && oracle_holding_reads() &&
@@ -250,8 +255,8 @@ void wait_until_in_sync(void)
 
 /* ---- what is on it ---- */
 
-/* Runs a command of history in its own process: it uses static variables and may call exit(). */
-static int history(int (*command)(void))
+/* The commands of history use static variables, and may call exit(). */
+int run_beside(int (*command)(void))
 {
 	double limit = now() + 300;
 	pid_t pid = fork();
@@ -305,19 +310,19 @@ static void check_sync(const char *device)
 
 static int read_all(void)
 {
-	size_t bytes = volume.status.info.size;
+	size_t bytes = volume.status.info.size - cold_bytes();
+	int fd = device_open(opt.device, O_RDONLY);
 
-	return pread(device_open(opt.device, O_RDONLY), device_buffer(bytes), bytes, 0) !=
-	       (ssize_t)bytes;
+	return pread(fd, device_buffer(bytes), bytes, (off_t)cold_bytes()) != (ssize_t)bytes;
 }
 
 static int erase_all(void)
 {
-	size_t bytes = volume.status.info.size;
+	size_t bytes = volume.status.info.size - cold_bytes();
+	void *zeroes = memset(device_buffer(bytes), 0, bytes);
 	int fd = device_open(opt.device, O_RDWR);
 
-	return pwrite(fd, memset(device_buffer(bytes), 0, bytes), bytes, 0) != (ssize_t)bytes ||
-	       fdatasync(fd);
+	return pwrite(fd, zeroes, bytes, (off_t)cold_bytes()) != (ssize_t)bytes || fdatasync(fd);
 }
 
 /* With parity, what an earlier check has seen is checked again: it may have been rebuilt. */
@@ -338,7 +343,7 @@ static int check_readable(void)
 void check_remains(void)
 {
 	pass_time(0);
-	if (history(check_readable))
+	if (run_beside(check_readable))
 		finding("beside its lost sectors, the volume does not hold what was written");
 }
 
@@ -347,14 +352,14 @@ static bool accept_loss(void)
 {
 	const char *why = oracle_excuse();
 
-	if (!why && oracle_may_lose_sectors() && history(read_all))
+	if (!why && oracle_may_lose_sectors() && run_beside(read_all))
 		why = "a sector had no readable copy";
 	if (!why)
 		return false;
 	if (parity.data && !oracle_excuse())
 		check_remains();
 	say("the data is not checked: %s", why);
-	if (history(erase_all))
+	if (run_beside(erase_all))
 		finding("the volume can't be overwritten");
 	unlink(HISTORY_LOG);
 	behind_restart();
@@ -382,7 +387,7 @@ static void check_history(void)
 	opt.logs = &log;
 	opt.nr_logs = 1;
 	opt.settle = HISTORY_LOG ".settled";
-	if (history(command_check))
+	if (run_beside(command_check))
 		finding("the volume does not hold what was written");
 	rename(HISTORY_LOG ".settled", HISTORY_LOG);
 	behind_restart();
@@ -502,11 +507,25 @@ static void check_copies(void)
 		wait_until_in_sync();
 		check_map();
 		changes = map.changes;
-		differ = history(parity.data ? parity_compare : compare_copies);
+		differ = run_beside(parity.data ? parity_compare : compare_copies);
 	} while (differ && changes != map.changes);
 	if (differ)
 		finding("the %s of an extent disagree, or can't be read",
 			parity.data ? "shards" : "copies");
+}
+
+/* A scrub has repaired the tables in the cache. They reach the disks some seconds later. */
+static void check_tables(void)
+{
+	unsigned int changes = map.changes, tries = 0;
+
+	while (run_beside(tables_compare)) {
+		if (changes == map.changes && tries++)
+			finding("after a scrub, a table lacks the sums of some blocks");
+		pass_time(10);
+		wait_until_in_sync();
+		changes = map.changes;
+	}
 }
 
 static regex_t complaints;
@@ -575,34 +594,34 @@ static bool check_with_faults(void)
 	if (!wait_for_service(10, false) || oracle_may_refuse())
 		return false;
 	say("the volume serves with the healthy disks %#x", oracle_healthy());
-	if (!parity.data && only_flaps_stall() && history(count_stalls))
+	if (!parity.data && only_flaps_stall() && run_beside(count_stalls))
 		finding("a link that flaps stalls writes again and again");
 	wait_for_healthy_nodes();
 	if (oracle_may_refuse())
 		return false;
 	/* A sector may be readable only on a faulty disk. */
 	/* The writes of a shared volume wait for as long as their machine is cut off. */
-	if (!oracle_may_lose_sectors() && !(volume.shared && load_runs()))
+	if (!oracle_may_lose_sectors() && !(volume.shared && load_runs())) {
 		check_history();
+		cold_check();
+	}
 	return true;
 }
 
 /* A scrub skips a copy that enters write-behind mode meanwhile. The operator then scrubs again. */
-static void repair_spots(void)
+void scrub_all(void)
 {
 	unsigned int left = volume.write_behind ? SCRUBS : 1;
 
 	do {
 		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);
 		wait_until_in_sync();
-		if (volume.status.info.scrub_errors)
-			finding("a scrub says that copies differ");
 	} while (volume.status.info.scrub_skipped && --left);
 }
 
 static void bring_into_service(void)
 {
-	double seconds = volume_patience() + NOTICE * oracle_has_spots();
+	double seconds = volume_patience() + time_for_bad_blocks();
 
 	if (!wait_for_service(parity.checks_rescue ? 5 : seconds, true)) {
 		repair_volume();
@@ -629,9 +648,18 @@ static void check_without_faults(unsigned int round)
 	repair_sharing();
 	wait_for_standbys();
 	check_history();
-	if (oracle_has_spots())
-		repair_spots();
+	cold_mend();
+	if (oracle_has_spots() || damage_is_left()) {
+		scrub_all();
+		/* The errors of a scrub include what it has repaired. */
+		if (damage_is_left() ? volume.status.info.mismatched :
+				       volume.status.info.scrub_errors)
+			finding("a scrub says that copies differ");
+	}
 	check_copies();
+	if (damage_is_left())
+		check_tables();
+	damage_repaired();
 	/* A scrub does not reach free slots, unwritten extents and single copies. */
 	for (disk = 0; volume.moves && disk < SHARED; disk++)
 		if (volume_members() & BIT(disk))

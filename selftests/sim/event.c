@@ -22,6 +22,7 @@ static bool is_on(unsigned int m)
 static void expect_lost_cache(unsigned int m)
 {
 	volume.errors |= stacked;
+	damage_note_restart(m);
 	if (!parity.data)
 		volume.errors |= volume.cache || volume_copies() & served_disks() & disks_of(m);
 }
@@ -734,6 +735,7 @@ const struct event_kind kinds[] = {
 	{ "limp", 8, WRITE_BEHIND | STAYS | OFTEN | CREEPS, 120, disk_limps, disk_works },
 	{ "burst", 3, WRITE_BEHIND, 1, load_bursts, NULL },
 	{ "crash", 3, PARITY | FOR_GOOD, 1, primary_crashes, crash_ends },
+	{ "damage", 1, DAMAGE, 1, block_is_damaged, NULL },
 };
 
 const unsigned int nr_kinds = ARRAY_SIZE(kinds);

@@ -55,6 +55,7 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 	snapshots_init(seed);
 	volume_create();
 	wait_until_in_sync();
+	cold_write();
 	repair_distant(false);
 	if (parity.data)
 		parity_warm_up();
@@ -68,6 +69,8 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 	}
 	if (!listed(without, round * 100) &&
 	    (parity.data ? parity_lose_too_much : events_lose_source)(seed, round))
+		check_all(round, true);
+	if (!listed(without, ++round * 100) && damage_under_load(seed, round))
 		check_all(round, true);
 }
 
@@ -100,6 +103,7 @@ int main(int argc, char **argv)
 	parity_init(seed);
 	prepare();
 	say("seed %llu%s", seed, is_eager(seed) ? ", with hot bits and background zeroing" : "");
+	checksums_draw(seed);
 	if (put("/sys/kernel/debug/dst/eager", "%d", is_eager(seed)))
 		fail("the module has no fault points");
 	if (parity.data && seed % PARITY_SEEDS - PARITY_RACKS < 20000)

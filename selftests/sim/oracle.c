@@ -47,6 +47,7 @@ static bool maybe_ruined; /* the last copy in sync may have been ruined */
 static bool contested; /* a node may have promised a term to another machine */
 static bool changing; /* the disks may disagree about the members */
 static bool bare_spot; /* a sector may have had no readable copy */
+static bool bare_failure; /* a disk that has failed requests may have had the only copy */
 static const char *excuse;
 
 /* ---- what works now ---- */
@@ -308,6 +309,7 @@ void oracle_repaired(void)
 	settle(&volume.status);
 	set.spotted &= ~volume_members();
 	bare_spot = false;
+	bare_failure = false;
 	excuse = NULL;
 }
 
@@ -373,8 +375,10 @@ static void watch_errors(void)
 			set.failed |= BIT(disk);
 	bare_spot |= may_be_alone(set.spotted & volume_copies());
 	/* An error of one disk must not reach the user while other ones have its data. */
-	if (may_be_alone(set.failed & volume_copies()))
+	if (may_be_alone(set.failed & volume_copies())) {
 		volume.errors = true;
+		bare_failure = true;
+	}
 	volume.errors |= bare_spot || excuse;
 }
 
@@ -529,7 +533,17 @@ void oracle_watch(void)
 
 unsigned int oracle_healthy(void)
 {
-	return healthy((unsigned int)volume.home) & ~oracle_ruined();
+	return oracle_healthy_for((unsigned int)volume.home);
+}
+
+unsigned int oracle_healthy_for(unsigned int m)
+{
+	return healthy(m) & ~oracle_ruined();
+}
+
+unsigned int oracle_spotted(void)
+{
+	return set.spotted;
 }
 
 unsigned int oracle_ruined(void)
@@ -628,6 +642,11 @@ const char *oracle_excuse(void)
 bool oracle_may_lose_sectors(void)
 {
 	return bare_spot;
+}
+
+bool oracle_had_bare_failure(void)
+{
+	return bare_failure;
 }
 
 bool oracle_has_spots(void)

@@ -227,14 +227,6 @@ void crash_ends(struct event *e)
 
 /* ---- one failure too many ---- */
 
-/* Returns one of @disks, as a set. */
-static unsigned int draw_one(u64 *random, unsigned int disks)
-{
-	for (u64 n = random_next(random) % count(disks); n; n--)
-		disks &= disks - 1;
-	return disks & -disks;
-}
-
 /* A disk in sync is left, so a rescue has the latest record and bitmap. It owes right data then. */
 bool parity_lose_too_much(u64 seed, unsigned int round)
 {
@@ -247,9 +239,9 @@ bool parity_lose_too_much(u64 seed, unsigned int round)
 	if (!oracle_is_perfect())
 		return false;
 	if (random_next(&random) % 2 || volume.nr_disks == parity.data + parity.spare)
-		old = draw_one(&random, volume_copies());
+		old = BIT(draw_disk(&random, volume_copies()));
 	while (count(dead | old) <= parity.spare)
-		dead |= draw_one(&random, volume_copies() & ~dead & ~old);
+		dead |= BIT(draw_disk(&random, volume_copies() & ~dead & ~old));
 	say("%u: disks %#x fail for a while; then disks %#x die in a blackout", round * 100, old,
 	    dead);
 	change_disks(old, 1);

@@ -9,9 +9,10 @@
 #include "sim.h"
 
 #define EVENTS 12 /* at most, in a round, and a quiesce */
+#define DAMAGES 3 /* at most, beside these */
 #define STAYING 32 /* at most, from earlier rounds */
 
-static struct event events[EVENTS + 1], staying[STAYING];
+static struct event events[EVENTS + 1 + DAMAGES], staying[STAYING];
 static unsigned int nr_events, nr_staying;
 
 static bool suits_volume(const struct event_kind *kind)
@@ -118,6 +119,7 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	 */
 	kinds_drawn |= find_kinds(random_next(&random) % 2 ? "cut" : "power", 0);
 	kinds_drawn |= find_kinds(parity.data ? "crash" : "policy", WRITE_BEHIND);
+	kinds_drawn &= ~find_kinds("", DAMAGE);
 	random = random_start(seed, 2000 + round);
 	nr = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
 	nr_events = 0;
@@ -139,6 +141,9 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 		draw_event(seed, round, kinds_drawn, from, lasts);
 	if (!quiet && (!parity.data || !(random_next(&random) % 6)))
 		draw_quiesce(seed, round, from, lasts);
+	/* A third of the scenarios with checksums show that DST finds no damage where none is. */
+	for (nr = checksums && seed / 8 % 3 ? draw(&random, DAMAGES + 1) : 0; nr; nr--)
+		draw_event(seed, round, find_kinds("", DAMAGE), from, lasts);
 }
 
 bool listed(const char *list, unsigned int id)
@@ -182,6 +187,7 @@ static void watch_all(void)
 	home_watch();
 	map_watch();
 	oracle_watch();
+	damage_watch();
 	load_watch();
 	behind_watch();
 	snapshots_watch();

@@ -29,6 +29,7 @@
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
 #define SLOT 1048576U /* bytes that a holder has of an extent */
+#define BLOCK_BYTES 4096U /* have one checksum */
 #define MAX_EXTENTS 256
 #define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
 #define FIRST_WRITE_BEHIND_SEED 20000
@@ -65,6 +66,20 @@ extern struct parity parity;
 static inline unsigned int count(unsigned int disks)
 {
 	return (unsigned int)__builtin_popcount(disks);
+}
+
+/* Returns a number below @limit. */
+static inline unsigned int draw(u64 *random, u64 limit)
+{
+	return (unsigned int)(random_next(random) % limit);
+}
+
+/* Returns one disk of a set that is not empty. */
+static inline unsigned int draw_disk(u64 *random, unsigned int disks)
+{
+	for (unsigned int n = draw(random, count(disks)); n; n--)
+		disks &= disks - 1;
+	return (unsigned int)__builtin_ctz(disks);
 }
 
 /* ---- util.c: time, text, processes ---- */
@@ -129,6 +144,34 @@ bool disk_is_good(unsigned int disk);
 /* Returns true if the disk stores nothing. */
 bool disk_is_dead(unsigned int disk);
 
+/* ---- sums.c: blocks and their checksums, on the disks ---- */
+
+extern bool checksums; /* the volume has them */
+
+/* Where a disk has a block. */
+struct site {
+	unsigned int disk;
+	u64 block; /* its first sector */
+	u64 table; /* the sector with its sum */
+	unsigned int index; /* of that sum */
+};
+
+void checksums_draw(u64 seed);
+/* These also work while the disk is off or hangs. They return 0, or an errno of simdisk. */
+int disk_peek(unsigned int disk, u64 sector, void *buf, size_t bytes);
+int disk_poke(unsigned int disk, u64 sector, void *buf, size_t bytes);
+/* @at is in bytes from the start of a data area of @node_bytes. */
+struct site site_of(unsigned int disk, const struct dst_volume_info *info, u64 node_bytes, u64 at);
+/* Returns true if the table has the sum of this data there. Ignores the CRC of the table. */
+bool site_has_sum(const struct site *site, const void *block);
+/* These return what they have done, or NULL. A lost write brings @older back, if that is given. */
+const char *site_damage_block(const struct site *site, u64 *random, const void *older);
+const char *site_damage_table(const struct site *site, u64 *random);
+/* Empties the cache of sums, as a lack of memory does. */
+void sums_evict(void);
+/* @repaired has the counters of @disks. Only those of @damaged disks may grow. */
+void repairs_watch(const u64 *repaired, unsigned int disks, unsigned int damaged);
+
 /* ---- status.c: any volume, by its name ---- */
 
 struct status {
@@ -142,6 +185,7 @@ struct status {
 	unsigned int rejections[MAX_DISKS];
 	unsigned int disks[MAX_DISKS]; /* of each node, or NO_DISK */
 	unsigned int lag_ms[MAX_DISKS]; /* of each disk */
+	u64 repaired[MAX_DISKS]; /* of each disk: the bytes that have failed their checksums */
 	unsigned int votes[MAX_DISKS]; /* of each node */
 	/* Sets of disks: */
 	unsigned int located; /* those in @disks */
@@ -340,6 +384,7 @@ struct volume {
 	bool by_hand; /* home_watch() must not assemble it */
 	bool bursts; /* the next load is short, and has large writes */
 	bool rushes; /* the next load is short, and has hardly any pauses */
+	bool hurries; /* loads have short pauses */
 	bool probed; /* the check may write to it */
 	unsigned int idle; /* no load starts while this is not 0 */
 	unsigned int unplaced; /* members whose location the volume does not know */
@@ -530,10 +575,14 @@ bool oracle_can_spare(unsigned int disks);
 bool oracle_is_majority(unsigned int disks);
 bool oracle_may_be_fenced(void);
 bool oracle_may_lose_sectors(void);
+/* Returns true if the only copy of an extent may have failed requests since the last repair. */
+bool oracle_had_bare_failure(void);
 bool oracle_has_spots(void);
 /* Return sets of disks. */
 unsigned int oracle_healthy(void);
+unsigned int oracle_healthy_for(unsigned int m);
 unsigned int oracle_ruined(void);
+unsigned int oracle_spotted(void);
 unsigned int oracle_holding_reads(void); /* local disks that hang: DST can't take a read back */
 
 /* ---- repair.c ---- */
@@ -583,7 +632,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, WRITE_BEHIND, PARITY
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, WRITE_BEHIND, PARITY, DAMAGE
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -606,6 +655,7 @@ enum {
 	MOVES = 32, /* only with volume.moves */
 	WRITE_BEHIND = 64, /* only with volume.write_behind */
 	PARITY = 128, /* only with parity */
+	DAMAGE = 256, /* is drawn after all others, so that it does not change them */
 };
 
 extern const struct event_kind kinds[];
@@ -660,6 +710,33 @@ void parity_add(u64 *p, u64 *q, const u64 *column, size_t words);
 /* Computes the parity of all data on the disks. Returns 1 if a disk has another one. */
 int parity_compare(void);
 
+/* ---- damage.c: silent damage, on a volume with checksums ---- */
+
+/* Returns the size of the range with the cold blocks, at the start of the volume. */
+u64 cold_bytes(void);
+void cold_write(void);
+/* A thread of the load. */
+void *cold_read_at_random(void *unused);
+/* Returns true if a read of that process has failed, and no damage explains that. */
+bool cold_was_refused(pid_t reader);
+/* Reads the cold blocks. The volume must serve. */
+void cold_check(void);
+/* All faults have ended. Checks the blocks that may be beyond repair, and writes them again. */
+void cold_mend(void);
+/* Returns 1 if the table of a holder lacks the sum of a block. */
+int tables_compare(void);
+bool block_is_damaged(struct event *e);
+/* A last round. Returns false if there is none. */
+bool damage_under_load(u64 seed, unsigned int round);
+void damage_note_restart(unsigned int m); /* of its exports */
+void damage_watch(void);
+bool damage_is_left(void);
+/* Returns the disks that have damage in the range of the history. */
+unsigned int damage_hot_disks(void);
+/* Returns true if DST may wait for a block, as for a bad sector. */
+bool damage_may_hinder(void);
+void damage_repaired(void);
+
 /* ---- snapshot.c: the promise of a quiesce ---- */
 
 void snapshots_init(u64 seed);
@@ -686,6 +763,10 @@ void pass_time(double seconds);
 /* Waits until all nodes are in sync and no region is dirty. Taking too long is a finding. */
 void wait_until_in_sync(void);
 
+/* Runs a function in its own process, and calls all watches meanwhile. Returns 0 if it did. */
+int run_beside(int (*command)(void));
+/* Scrubs the volume, and waits for the end. */
+void scrub_all(void);
 /* Checks the sectors that the home can read. */
 void check_remains(void);
 /* Checks the service and the data while faults stay. With @repair, ends them and checks again. */

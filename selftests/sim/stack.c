@@ -40,9 +40,11 @@ const char *stack_device(unsigned int disk)
 
 enum how { OLD_VOLUME, NEW_VOLUME, NEW_BY_FORCE };
 
+/* Half of these volumes have checksums, and so turn silent damage into bad sectors. */
 static int start(struct dst_handle *dst, unsigned int disk, const char *device, enum how how)
 {
-	DST_OPTS(dst_volume_opts, opts, .overwrite = how == NEW_BY_FORCE);
+	DST_OPTS(dst_volume_opts, opts, .overwrite = how == NEW_BY_FORCE,
+		 .checksums = how != OLD_VOLUME && disk % 2 ? DST_OFF : DST_KEEP);
 	bool create = how != OLD_VOLUME;
 	struct dst_volume_spec *spec = NULL;
 	int err;

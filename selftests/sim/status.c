@@ -49,6 +49,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (info->asynchronous)
 		status->asynchronous |= BIT(disk);
 	status->lag_ms[disk] = info->lag_ms;
+	status->repaired[disk] = info->checksum_repaired;
 	if (info->lag)
 		status->lagging |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC ||

@@ -261,6 +261,7 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		 .grace_ms = volume.grace_ms,
 		 .data_digest = create && volume.data_digest, .shared = create && volume.shared,
 		 .failover_ms = create ? volume.failover_ms : 0,
+		 .checksums = create && !checksums ? DST_OFF : DST_KEEP,
 		 .size = create ? (u64)volume.size << 20 : 0);
 	DST_OPTS(dst_node_opts, witness, .witness = create);
 	DST_OPTS(dst_node_opts, node);
@@ -355,7 +356,7 @@ void volume_use_all(void)
 
 off_t volume_free_block(void)
 {
-	return volume.moves ? 0 : (off_t)used_size - 4096;
+	return (off_t)(volume.moves ? cold_bytes() : used_size - 4096);
 }
 
 int volume_stop(struct dst_handle *dst, unsigned int a, unsigned int b)
@@ -427,6 +428,10 @@ static void choose_requests(void)
 		opt.writes = 3 * BACKLOG / 2 / (opt.max << SECTOR_SHIFT) / volume.writers;
 		opt.pause = 10;
 	}
+	if (volume.hurries) {
+		opt.readers = 2;
+		opt.pause = parity.data ? 400 : 100;
+	}
 	if (volume.rushes) {
 		opt.writers += 4;
 		opt.writes = 12;
@@ -459,17 +464,20 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	opt.join = join;
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
-	opt.size = (u64)volume_free_block() >> SECTOR_SHIFT;
+	opt.offset = cold_bytes() >> SECTOR_SHIFT;
+	opt.size = ((u64)volume_free_block() >> SECTOR_SHIFT) - opt.offset;
 	if (volume.moves) {
-		opt.offset = 4096 >> SECTOR_SHIFT;
+		opt.offset += 4096 >> SECTOR_SHIFT;
 		opt.size = (used_size >> SECTOR_SHIFT) - opt.offset;
 		if (volume.discards)
 			opt.discard = volume_row(&status->info) >> SECTOR_SHIFT;
 	} else if (volume.discards) {
-		opt.size = DISCARD_START >> SECTOR_SHIFT;
+		opt.size = (DISCARD_START >> SECTOR_SHIFT) - opt.offset;
 		if (pthread_create(&thread, NULL, write_and_discard, NULL))
 			fail("no more threads");
 	}
+	if (checksums && pthread_create(&thread, NULL, cold_read_at_random, NULL))
+		fail("no more threads");
 	_exit(command_write());
 }
 
@@ -520,10 +528,12 @@ static bool may_fail(int m, const struct status *status)
 static bool ended(struct load *l)
 {
 	struct status status_now;
+	bool refused;
 	int status;
 
 	if (!l->pid || waitpid(l->pid, &status, WNOHANG) != l->pid)
 		return false;
+	refused = cold_was_refused(l->pid);
 	l->pid = 0;
 	if (l->died)
 		orphaned = now();
@@ -539,7 +549,7 @@ static bool ended(struct load *l)
 	else if (l->m != volume.home && status_now.there && status_now.info.writes_lost &&
 		 volume.errors)
 		log_loss();
-	if (status && !volume.errors && l->life == machines[l->m].lives &&
+	if ((status || refused) && !volume.errors && l->life == machines[l->m].lives &&
 	    !may_fail(l->m, &status_now))
 		finding("a request failed on machine %d", l->m);
 	return true;

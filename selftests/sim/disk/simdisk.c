@@ -36,7 +36,7 @@
  * /sys/kernel/debug/simdisk/DISK/ shows a disk, also one that is off or hangs:
  *	allocated		sectors that a thin disk has taken from its pool
  *	contents		its sectors. A bad one fails with ENODATA until a request has
- *				failed on it, and then with EIO
+ *				failed on it, and then with EIO. A write is durable at once
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -505,10 +505,32 @@ static ssize_t contents_read(struct file *file, char __user *to, size_t bytes, l
 	return done;
 }
 
+static ssize_t contents_write(struct file *file, const char __user *from, size_t bytes, loff_t *at)
+{
+	struct sim_disk *d = file->private_data;
+	blk_status_t err;
+	void *buf;
+
+	if ((bytes | *at) % SECTOR_SIZE || (*at + bytes) >> SECTOR_SHIFT > d->sectors)
+		return -EINVAL;
+	buf = memdup_user(from, bytes);
+	if (IS_ERR(buf))
+		return PTR_ERR(buf);
+	spin_lock_irq(&d->lock);
+	err = write_sectors(d, *at >> SECTOR_SHIFT, buf, bytes, true);
+	spin_unlock_irq(&d->lock);
+	kfree(buf);
+	if (err)
+		return blk_status_to_errno(err);
+	*at += bytes;
+	return bytes;
+}
+
 static const struct file_operations contents_ops = {
 	.owner = THIS_MODULE,
 	.open = simple_open,
 	.read = contents_read,
+	.write = contents_write,
 	.llseek = default_llseek,
 };
 
@@ -519,7 +541,7 @@ static void add_folder(struct sim_disk *d, u32 nr)
 	snprintf(name, sizeof(name), "%u", nr);
 	d->folder = debugfs_create_dir(name, debug_folder);
 	debugfs_create_u64("allocated", 0400, d->folder, &d->allocated);
-	debugfs_create_file("contents", 0400, d->folder, d, &contents_ops);
+	debugfs_create_file("contents", 0600, d->folder, d, &contents_ops);
 }
 
 /* ---- commands ---- */

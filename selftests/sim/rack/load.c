@@ -29,6 +29,8 @@ bool load_is_idle;
 static struct request {
 	struct cell *cell; /* NULL if it has ended */
 	void *buf;
+	size_t done; /* bytes */
+	size_t part; /* the bytes that it transfers now */
 	bool write;
 	bool may_fail;
 	bool may_lack_space;
@@ -63,12 +65,31 @@ static void find_excuses(struct request *request)
 	if (!is_due(request))
 		request->owed_since = now();
 	request->may_fail |= !is_due(request);
+	/* With parity, a write to a part of a block must read the block. */
 	if (parity.data)
-		request->may_fail |= shards_may_fail(cell, request->write);
+		request->may_fail |= shards_may_fail(cell, request->write) ||
+				     (request->part < CELL_BYTES && shards_may_fail(cell, false));
 	else if (!request->write)
-		request->may_fail |= cell->spoiled && (cell->ruined || cell->stranded);
-	request->may_be_garbled |= !parity.data || shards_may_mislead(cell);
+		request->may_fail |= may_be_unreadable(cell) &&
+				     (cell->ruined || cell->stranded || cell->in_window);
+	request->may_be_garbled |= parity.data ? shards_may_mislead(cell) :
+						 !checksums || cell->in_window;
 	request->may_lack_space |= request->write && faults.full | faults.was_full;
+}
+
+static void submit(struct request *request)
+{
+	struct iocb iocb = {
+		.aio_data = (uintptr_t)request,
+		.aio_lio_opcode = request->write ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
+		.aio_fildes = (u32)device,
+		.aio_buf = (uintptr_t)request->buf + request->done,
+		.aio_nbytes = request->part,
+		.aio_offset = (off_t)(cell_offset(request->cell) + request->done),
+	}, *list = &iocb;
+
+	if (syscall(SYS_io_submit, context, 1, &list) != 1)
+		fail("io_submit: %s", strerror(errno));
 }
 
 void load_request(struct cell *cell, bool write)
@@ -76,25 +97,25 @@ void load_request(struct cell *cell, bool write)
 	size_t index = cell->extent * CELLS + cell_index(cell);
 	struct request *request = &requests[index];
 	void *buf = request->buf ?: device_buffer(CELL_BYTES);
-	struct iocb iocb = {
-		.aio_data = (uintptr_t)request,
-		.aio_lio_opcode = write ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
-		.aio_fildes = (u32)device,
-		.aio_buf = (uintptr_t)buf,
-		.aio_nbytes = CELL_BYTES,
-		.aio_offset = (off_t)cell_offset(cell),
-	}, *list = &iocb;
+	static u64 random = 1;
 
 	if (cell->busy)
 		return;
-	*request = (struct request){ .cell = cell, .buf = buf, .write = write };
+	*request = (struct request){ .cell = cell, .buf = buf, .write = write, .part = CELL_BYTES };
+	/* The operator restores whole blocks. */
+	if (checksums && !(write && load_is_idle) && !draw(&random, 4))
+		request->part = (1 + draw(&random, CELL_SECTORS - 1)) * SECTOR_SIZE;
+	/* C8 */
+	if (write && request->part < CELL_BYTES)
+		cell->may_lack_sum |= cell->spoiled || cell->stranded || cell->ruined ||
+				      cell->in_window || cell->oldest < cell->newest ||
+				      fates[cell->extent].bad_tables;
 	request->owed_since = now();
 	cell->busy = true;
 	find_excuses(request);
 	if (write)
 		cell_begin_write(cell, buf);
-	if (syscall(SYS_io_submit, context, 1, &list) != 1)
-		fail("io_submit: %s", strerror(errno));
+	submit(request);
 }
 
 static void end_request(struct request *request, long long result)
@@ -103,9 +124,15 @@ static void end_request(struct request *request, long long result)
 	struct cell *cell = request->cell;
 
 	find_excuses(request);
+	if (result == (long long)request->part && request->done + request->part < CELL_BYTES) {
+		request->done += request->part;
+		request->part = CELL_BYTES - request->done;
+		submit(request);
+		return;
+	}
 	request->cell = NULL;
 	cell->busy = false;
-	if (result != CELL_BYTES) {
+	if (result != (long long)request->part) {
 		if (!request->may_fail && !(result == -ENOSPC && request->may_lack_space))
 			finding("a %s of %s fails, although disks %#x are healthy: %s", what,
 				cell_name(cell), faults.sure, strerror((int)-result));
@@ -264,7 +291,7 @@ static bool mask_cells(u64 offset, char *buf)
 	for_each_cell(cell) {
 		if (cell_offset(cell) / MIB != offset / MIB)
 			continue;
-		if (cell->spoiled)
+		if (may_be_unreadable(cell))
 			return false;
 		if (buf)
 			memset(buf + cell_offset(cell) % MIB, 0, CELL_BYTES);

@@ -20,25 +20,12 @@
 #define MOST_CELLS (ROWS * MOST_COLUMNS)
 #define CELL_SECTORS 8
 #define CELL_BYTES (CELL_SECTORS * SECTOR_SIZE)
+#define DIRTY 20 /* seconds for which the region of a write stays marked */
 #define MIB 1048576ULL
 
 #define for_each_disk(disk, set) \
 	for (unsigned int _left = (set); _left && ((disk) = __builtin_ctz(_left), true); \
 	     _left &= _left - 1)
-
-/* Returns a number below @limit. */
-static inline unsigned int draw(u64 *random, u64 limit)
-{
-	return (unsigned int)(random_next(random) % limit);
-}
-
-/* Returns one disk of a set that is not empty. */
-static inline unsigned int draw_disk(u64 *random, unsigned int disks)
-{
-	for (unsigned int n = draw(random, count(disks)); n; n--)
-		disks &= disks - 1;
-	return (unsigned int)__builtin_ctz(disks);
-}
 
 /* ---- layout.c: the disks, and the volume that is made of them ---- */
 
@@ -100,6 +87,8 @@ struct view {
 	struct dst_volume_info info; /* without the strings */
 	bool heals; /* its policy does */
 	unsigned int nodes[BAYS]; /* the number of each member */
+	u64 sizes[BAYS]; /* of its data area, in bytes */
+	u64 repaired[BAYS]; /* the bytes that have failed their checksums on it */
 	unsigned int votes[BAYS];
 	unsigned int zones[BAYS]; /* 0: none. A replacement has that of the old disk */
 	/* Sets of disks: */
@@ -159,9 +148,13 @@ struct cell {
 	unsigned int discarded; /* the last version before a discard. A disk may still show it */
 	double filled_at; /* since when it can't hold zeroes */
 	/* Since its last write: */
+	double renewed_at;
 	bool spoiled; /* a copy has got a bad sector */
 	bool garbled; /* a copy has changed silently */
 	bool reported; /* and a scrub has found that */
+	unsigned int rotten; /* with checksums: the disks with such a change */
+	unsigned int newer; /* the disks that may be newer than its sum: C16 and C18 */
+	bool in_window; /* W1, W2 or W4: a silent change may have got a sum, or be unverified */
 	bool latent; /* at the last look, a holder had a bad sector that nothing had read */
 	bool ruined; /* no holder has it, and DST is not to blame */
 	unsigned int doomed; /* a write under way whose last holder in sync died with it; or 0 */
@@ -170,7 +163,9 @@ struct cell {
 	bool foreign; /* a recovery may show what a disk had before its resync */
 	bool cold; /* the load leaves it alone */
 	bool was_garbled; /* ever */
+	bool was_damaged; /* ever, in any way */
 	bool has_timed_out; /* ever: DST has stopped waiting for a local disk to write it */
+	bool may_lack_sum; /* since the last scrub: a part was written while it had damage */
 	bool busy; /* it has a request */
 };
 
@@ -178,6 +173,7 @@ struct fate {
 	bool touched; /* written since its last discard */
 	double written_at;
 	double whole_at; /* when all its holders were last sure */
+	unsigned int bad_tables; /* the disks whose sums of it have had damage, since a scrub */
 	bool may_be_lost; /* after a recovery */
 	bool may_be_mixed; /* likewise */
 	struct cell cells[MOST_CELLS];
@@ -194,6 +190,11 @@ static inline unsigned int cell_index(const struct cell *cell)
 static inline unsigned int cell_column(const struct cell *cell)
 {
 	return parity.data ? cell_index(cell) % parity.data : 0;
+}
+
+static inline bool may_be_unreadable(const struct cell *cell)
+{
+	return cell->spoiled || (checksums && cell->garbled);
 }
 
 #define for_each_cell(cell) \
@@ -216,6 +217,8 @@ const char *cell_name(const struct cell *cell);
 bool cell_has_data(const struct cell *cell);
 /* Puts its newest version into @buf. */
 void cell_fill(const struct cell *cell, void *buf);
+/* Returns where a holder has it, or a shard of its row. */
+struct site cell_site(const struct cell *cell, unsigned int disk);
 /* Puts its next version into @buf. */
 void cell_begin_write(struct cell *cell, void *buf);
 /* It has its newest version now, or zeroes, and no damage. */
@@ -256,6 +259,11 @@ void shards_note_discard(const struct cell *cell);
 /* Returns those of @disks that have a good shard of its row. */
 unsigned int shards_good_disks(const struct cell *cell, unsigned int disks);
 void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent);
+/* Returns true if a shard of its row fails its sum; and if the others can't rebuild that now. */
+bool shards_are_rotten(const struct cell *cell);
+bool shards_are_bare(const struct cell *cell);
+/* A silent change of its row may have got a sum, or has none. */
+void shards_open_window(const struct cell *cell);
 /* A scrub has read all shards. It must have repaired or reported each fault. */
 void shards_check_scrub(void);
 /* Returns true if a row has a bad sector, and too few other shards to rebuild it. */
@@ -271,6 +279,22 @@ bool shards_need_backup(const struct cell *cell);
 /* The repairs are over, so each shard must be good. */
 void shards_check_all(void);
 
+/* ---- rot.c: with checksums, silent damage and the windows of docs/dev/checksums.md ---- */
+
+/* These return what they have done, or NULL. */
+const char *rot_block(struct cell *cell, unsigned int disk, u64 *random);
+const char *rot_table(struct cell *cell, unsigned int disk, u64 *random);
+/* The volume crashes, or a disk leaves. Marked regions may become stale. */
+void rot_note_crash(void);
+/* A recovery may go back to copies that are not in sync. */
+void rot_note_rescue(void);
+/* Finds the cells that are in a window, and checks what DST has copied, listed and counted. */
+void rot_watch(void);
+/* A scrub has read all holders. It must have repaired each cell that one of them has, and sums. */
+void rot_check_scrub(void);
+/* The repairs are over. */
+void rot_forget(void);
+
 /* ---- load.c: requests and commands ---- */
 
 extern bool load_is_idle;
@@ -278,7 +302,7 @@ extern bool load_is_idle;
 void load_open(void);
 /* Waits for the requests of a volume that was stopped, and closes it. */
 void load_close(void);
-/* Starts a request, unless the cell has one. */
+/* Starts a request, unless the cell has one. With checksums, some go in two parts. */
 void load_request(struct cell *cell, bool write);
 /* Lets time pass, with a few random requests. */
 void load_run(double seconds);

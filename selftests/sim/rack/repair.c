@@ -119,6 +119,8 @@ void disk_renew(unsigned int disk)
 void rack_stop(bool force)
 {
 	truth_scan(false);
+	if (force)
+		rot_note_crash();
 	faults.sure = 0;
 	truth_disturb();
 	if (!force)
@@ -240,6 +242,7 @@ static bool give_dead_up(void)
 
 	truth_scan(false);
 	mib = truth_rescue();
+	rot_note_rescue();
 	rack_stop(true);
 	if (!rack_start("recover", " --force-quorum --accept-data-loss")) {
 		if (has_remains())
@@ -379,6 +382,16 @@ static void check_holders(void)
 	}
 }
 
+/* With checksums, the operator needs no backup for a cell that a holder has. */
+static void scrub_rot(void)
+{
+	if (!checksums || view.members != faults.sure || view.info.moving)
+		return;
+	dstctl(0, "volume scrub v --wait");
+	if (view.info.scrub_total && !view.info.scrub_skipped)
+		rot_check_scrub();
+}
+
 /* ---- with parity ---- */
 
 /* Returns false if too few disks are left for a volume. */
@@ -388,6 +401,7 @@ static bool recover_parity(void)
 
 	rack_stop(true);
 	truth_rescue_shards();
+	rot_note_rescue();
 	if (rack_start("recover", " --force-quorum --accept-data-loss"))
 		return true;
 	if (count(left) >= parity.data)
@@ -446,6 +460,7 @@ static bool repair_parity(u64 *random, unsigned int dead)
 	dstctl(0, "volume scrub v --wait");
 	shards_check_scrub();
 	shards_check_all();
+	rot_forget();
 	for_each_cell(cell)
 		cell_renew(cell, cell->zeroes);
 	read_all();
@@ -476,12 +491,15 @@ bool rack_mend(u64 random)
 	demand_stranded();
 	read_all();
 	replace_all_dead(dead);
+	scrub_rot();
 	rewrite_damage();
 	end_differences();
 	demand_copies();
 	rewrite_damage();
 	has_word = false;
 	check_holders();
+	scrub_rot();
+	rot_forget();
 	load_check_gaps();
 	return true;
 }

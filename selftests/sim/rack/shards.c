@@ -22,9 +22,10 @@ static struct row {
 	unsigned int holders; /* at the last look */
 	unsigned int late; /* had a fault or were not in sync during a write to its stripe */
 	unsigned int missed; /* need a rebuild: they were late and outdated, or are new */
-	unsigned int bad; /* can't read it */
+	unsigned int bad; /* can't read it, or are rotten */
 	unsigned int met; /* and a request has failed there */
-	unsigned int changed; /* a set of shards: those that have changed silently */
+	unsigned int rotten; /* have a silent change that fails its sum */
+	unsigned int changed; /* a set of shards: those with a silent change that no sum shows */
 	unsigned int readable; /* likewise: the good ones on disks that worked at the last look */
 	unsigned int nr_good; /* at the last look */
 	double written_at; /* its stripe */
@@ -179,6 +180,9 @@ static unsigned int find_wrong(struct row *s)
 		if (!err && memcmp(buf, shards[s->place->shards[disk]], CELL_BYTES))
 			wrong |= BIT(disk);
 	}
+	s->rotten &= is_settled(s) ? wrong | s->bad : s->place->holders;
+	s->bad |= s->rotten;
+	wrong &= ~s->rotten;
 	if (met & ~s->met)
 		s->repair_by = now() + REPAIR;
 	s->met = met;
@@ -373,12 +377,30 @@ void shards_note_damage(const struct cell *damaged, unsigned int disk, bool sile
 	struct cell *cell;
 
 	say("    that is shard %u of its row", s->place->shards[disk]);
-	s->changed |= silent ? BIT(s->place->shards[disk]) : 0;
-	s->bad |= silent ? 0 : BIT(disk);
+	if (silent && !checksums)
+		s->changed |= BIT(s->place->shards[disk]);
+	else
+		s->bad |= BIT(disk);
+	s->rotten |= silent && checksums ? BIT(disk) : 0;
 	s->reported &= !silent;
 	s->damaged = true;
 	for_each_column(cell, s)
 		cell->cold = damaged->cold;
+}
+
+bool shards_are_rotten(const struct cell *cell)
+{
+	return row_of(cell)->rotten;
+}
+
+bool shards_are_bare(const struct cell *cell)
+{
+	return nr_spare(row_of(cell), faults.sure & view.in_sync) < 0;
+}
+
+void shards_open_window(const struct cell *cell)
+{
+	row_of(cell)->spread = true;
 }
 
 void shards_check_scrub(void)

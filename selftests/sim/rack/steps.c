@@ -87,6 +87,7 @@ static void switch_off(u64 *random, unsigned int disk)
 
 	faults.off |= BIT(disk);
 	truth_disturb();
+	rot_note_crash();
 	if (was_on)
 		disk_command(disk, "off 0");
 	if (draw(random, 2))
@@ -167,18 +168,35 @@ static void data_changes(u64 *random, unsigned int id)
 {
 	unsigned int disk;
 	struct cell *cell = draw_copy(random, &disk);
+	const char *what = "a changed byte";
+	u64 other = random_start(*random, 0);
 
 	if (!cell)
 		return;
-	say("%u: %s changes silently on disk %u", id, cell_name(cell), disk);
-	disk_command(disk, "garble %llu", cell_sector(cell, disk));
+	if (checksums)
+		what = rot_block(cell, disk, &other);
+	else
+		disk_command(disk, "garble %llu", cell_sector(cell, disk));
+	if (!what)
+		return;
+	say("%u: %s has %s on disk %u", id, cell_name(cell), what, disk);
 	cell->garbled = true;
 	cell->was_garbled = true;
 	cell->reported = false;
-	cell->cold = true;
+	cell->cold = !checksums || draw(&other, 2);
 	if (parity.data)
 		shards_note_damage(cell, disk, true);
 	truth_scan(true);
+}
+
+static void table_changes(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+	struct cell *cell = draw_copy(random, &disk);
+	const char *what = cell ? rot_table(cell, disk, random) : NULL;
+
+	if (what)
+		say("%u: %s has %s on disk %u", id, cell_name(cell), what, disk);
 }
 
 static void place_gets_slow(u64 *random, unsigned int id)
@@ -223,7 +241,7 @@ static void scrubbed(u64 *random, unsigned int id)
 	struct cell *cell;
 
 	(void)random;
-	if (view.members != faults.sure || view.info.copies < 2 || view.info.moving)
+	if (view.members != faults.sure || (view.info.copies < 2 && !checksums) || view.info.moving)
 		return;
 	say("%u: scrub", id);
 	dstctl(0, "volume scrub v --wait");
@@ -231,6 +249,10 @@ static void scrubbed(u64 *random, unsigned int id)
 		return;
 	if (parity.data) {
 		shards_check_scrub();
+		return;
+	}
+	if (checksums) {
+		rot_check_scrub();
 		return;
 	}
 	for_each_cell(cell) {
@@ -379,7 +401,7 @@ static int find_unhealed(unsigned int gone)
 	for (e = 0; e < view.nr_extents; e++) {
 		left = view.places[e].holders & ~gone;
 		for (damaged = false, i = 0; i < CELLS; i++)
-			damaged |= fates[e].cells[i].spoiled;
+			damaged |= may_be_unreadable(&fates[e].cells[i]);
 		if (!damaged && is_owed(e, 1) && count(left) < view.info.copies &&
 		    left != view.places[e].holders && has_room(left))
 			return (int)e;
@@ -412,7 +434,7 @@ static void time_passes(u64 *random, unsigned int id)
 	say("%u: disks %#x stay away for long", id, gone);
 	load_is_idle |= draw(random, 2);
 	for_each_cell(cell)
-		limit += cell->spoiled ? 90 : 0;
+		limit += may_be_unreadable(cell) ? 90 : 0;
 	load_run(rack.heal + 70);
 	/* The policy may choose a disk that is full, is slow, or can't finish its resync. */
 	while (!(view.members & (faults.full | (faults.slow & ~gone))) && !resync_lacks_source() &&
@@ -423,7 +445,7 @@ static void time_passes(u64 *random, unsigned int id)
 		load_run(5);
 	}
 	for_each_cell(cell)
-		if (cell->spoiled && cell->stranded && now() < limit)
+		if (may_be_unreadable(cell) && cell->stranded && now() < limit)
 			load_run(70);
 }
 
@@ -494,6 +516,18 @@ static void run_step(u64 seed, unsigned int id)
 		time_passes(&random, id);
 	truth_scan(false);
 	has_word &= view.info.moving;
+}
+
+/* Half of the racks with checksums get more damage, between their other events. */
+static void more_damage(u64 seed, unsigned int id)
+{
+	u64 random = random_start(seed, 10000 + id);
+
+	if (!checksums || seed / 8 % 2 || draw(&random, 2))
+		return;
+	(draw(&random, 3) ? data_changes : table_changes)(&random, id);
+	if (draw(&random, 2))
+		sums_evict();
 }
 
 static void slow_resync(unsigned int ms)
@@ -614,10 +648,11 @@ static void make_volume(void)
 	if (rack.extent_size > MIB)
 		snprintf(limit, sizeof(limit), " --max-size %lluT",
 			 rack.extent_size / MIB >> (parity.data && rack.extent_size > 16 * MIB));
-	while (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s",
+	while (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s%s",
 		       bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
 		       policy_params(rack.policy, rack.copies, rack.min_copies),
-		       rack.nr_extents * extent_bytes(), limit)) {
+		       rack.nr_extents * extent_bytes(), limit,
+		       checksums ? "" : " --checksums off")) {
 		if (!dstctl_said("has room for") || !has_oversized_machine() ||
 		    grown++ == rack.nr_extents)
 			finding("there is no volume");
@@ -668,9 +703,12 @@ void rack_run(u64 seed, unsigned int rounds, const char *without)
 			nr -= 3;
 		if (!listed(without, round * 100 - 1))
 			difference_is_found(seed, round * 100 - 1);
-		for (id = round * 100; id < round * 100 + nr; id++)
+		for (id = round * 100; id < round * 100 + nr; id++) {
+			if (!listed(without, id + 50))
+				more_damage(seed, id + 50);
 			if (!listed(without, id))
 				run_step(seed, id);
+		}
 		if (!listed(without, id))
 			source_dies(seed, id);
 		is_left = rack_mend(random);

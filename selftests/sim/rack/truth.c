@@ -13,7 +13,6 @@
 #include "rack.h"
 
 #define RUN 0x7261636b /* of all writes */
-#define DIRTY 20 /* seconds for which the region of a write stays marked */
 #define CALM 25 /* seconds after which DST has noticed a fault that a request has met */
 
 struct faults faults;
@@ -104,6 +103,12 @@ u64 cell_sector(const struct cell *cell, unsigned int disk)
 	return view.places[cell->extent].sectors[disk] + (cell->within >> SECTOR_SHIFT);
 }
 
+struct site cell_site(const struct cell *cell, unsigned int disk)
+{
+	return site_of(disk, &view.info, view.sizes[disk],
+		       (cell_sector(cell, disk) << SECTOR_SHIFT) - view.info.data_offset);
+}
+
 const char *cell_name(const struct cell *cell)
 {
 	static char text[96];
@@ -148,7 +153,11 @@ void cell_renew(struct cell *cell, bool zeroes)
 		.discarded = zeroes ? cell->newest : cell->discarded,
 		.doomed = cell->doomed,
 		.was_garbled = cell->was_garbled,
+		.was_damaged = cell->was_damaged,
 		.has_timed_out = cell->has_timed_out,
+		.renewed_at = now(),
+		.newer = cell->newer ? ~0U : 0,
+		.may_lack_sum = cell->may_lack_sum,
 		.filled_at = cell->zeroes ? now() : cell->filled_at,
 	};
 }
@@ -173,7 +182,9 @@ const char *cell_assess(const struct cell *cell, const void *buf, bool allow_gar
 		    is_own(cell, i, &content) && content.key.seq >= cell->oldest &&
 		    content.key.seq <= cell->newest)
 			continue;
-		/* Only the first sector is garbled. */
+		if (allow_garbled && checksums)
+			continue;
+		/* Without checksums, only the first sector is garbled. */
 		if (!i && allow_garbled &&
 		    (parity.data || (cell->garbled && content.kind >= KIND_TORN)))
 			continue;
@@ -233,8 +244,9 @@ static void watch_damage(struct cell *cell)
 }
 
 /*
- * DST can't tell which of two different copies is right. So a resync may spread a silent change.
- * But it must keep all versions once a scrub has found that they differ.
+ * Without a sum, DST can't tell which of two different copies is right. So a resync may spread a
+ * silent change. But it must keep all versions once a scrub has found that they differ. With a sum,
+ * a good copy may only leave the map, before anything has read the changed one.
  */
 static const char *find_excuse(const struct cell *cell)
 {
@@ -249,8 +261,11 @@ static const char *find_excuse(const struct cell *cell)
 		return "an outdated disk had it only because a timed-out write shared its buffer";
 	if (cell->latent)
 		return "nothing had found the bad sector of another copy";
-	if (cell->garbled && !cell->reported)
+	if (cell->garbled && !cell->reported && (!checksums || cell->in_window))
 		return "another copy had changed silently";
+	if (cell->rotten & view.places[cell->extent].holders &&
+	    scanned_holders[cell->extent] & ~view.places[cell->extent].holders)
+		return "a move has kept a copy that fails its sum, and has not read it";
 	return NULL;
 }
 
@@ -272,7 +287,7 @@ static void scan_cell(struct cell *cell, bool excused)
 			say("    %s is lost: %s", cell_name(cell), why);
 		cell->ruined = true;
 	}
-	if (cell->spoiled)
+	if (cell->spoiled || cell->rotten)
 		watch_damage(cell);
 }
 
@@ -343,6 +358,7 @@ void truth_watch(void)
 	faults.unfinished &= ~(view.in_sync & ~faulty_disks());
 	faults.was_full &= ~faults.sure;
 	watch_survivor();
+	rot_watch();
 	working = view.in_sync & ~(faults.dead | faults.off | faults.cut);
 	for_each_disk(disk, working)
 		in_sync_at[disk] = now();
@@ -360,7 +376,7 @@ void truth_watch(void)
 		scan_extent(e, false);
 	}
 	for_each_cell(cell)
-		if (cell->spoiled)
+		if (cell->spoiled || cell->rotten)
 			scan_cell(cell, false);
 	if (parity.data)
 		shards_watch(false, false);
@@ -396,6 +412,11 @@ static bool accept_copy(struct cell *cell, unsigned int disk, bool may_lack)
 		cell->spoiled = true;
 		cell->stranded = true;
 		return false;
+	}
+	if (checksums && cell->was_garbled) {
+		cell->garbled = true;
+		cell->in_window = true;
+		cell->stranded = true;
 	}
 	for (i = 0; i < CELL_SECTORS; i++) {
 		sector_read((char *)buf + i * SECTOR_SIZE, &content);
@@ -467,18 +488,24 @@ unsigned int truth_rescue(void)
 
 /*
  * Disks without a quorum may have only an older map. An extent that has moved since then goes back
- * to what its former holder had when it left.
+ * to what its former holder had when it left. That map may also call it unwritten.
  */
 void truth_accept_older_map(void)
 {
+	double map_at = 0;
 	struct cell *cell;
 	unsigned int disk;
 
 	view_update(true);
-	for_each_cell(cell)
-		if (orphaned >> cell->extent & 1 && !view.places[cell->extent].lost)
-			for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
-				accept_copy(cell, disk, cell->filled_at > left_at[disk]);
+	for_each_disk(disk, view.members & ~faults.dead)
+		map_at = left_at[disk] > map_at ? left_at[disk] : map_at;
+	for_each_cell(cell) {
+		if (!(orphaned >> cell->extent & 1) || view.places[cell->extent].lost)
+			continue;
+		cell->zeroes |= cell->filled_at > map_at;
+		for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
+			accept_copy(cell, disk, cell->filled_at > left_at[disk]);
+	}
 }
 
 /* The zeroes may be an unallocated chunk. A write beside them then uncovers an earlier user. */

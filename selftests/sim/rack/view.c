@@ -70,6 +70,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 
 	reading->disks[info->index] = disk;
 	seen->nodes[disk] = info->index;
+	seen->sizes[disk] = info->size;
+	seen->repaired[disk] = info->checksum_repaired;
 	seen->votes[disk] = info->votes;
 	seen->zones[disk] = info->zone;
 	seen->members |= bit;

@@ -94,6 +94,7 @@ u64 random_start(u64 seed, u64 thread);
 
 /* ---- sector.c ---- */
 
+u32 crc32c(const void *buf, size_t len);
 void sector_fill(void *buf, const struct key *key, u64 sector, u64 first,
 		 u32 count);
 void sector_read(const void *buf, struct content *content);

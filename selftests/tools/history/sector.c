@@ -47,7 +47,7 @@ static void table_fill(void)
 }
 
 /* Takes eight bytes at a time, because each instruction is slow under emulation. */
-static u32 crc32c(const void *buf, size_t len)
+u32 crc32c(const void *buf, size_t len)
 {
 	const u8 *p = buf;
 	u32 crc = ~0U;
