@@ -2,6 +2,7 @@
 """The operator's commands. Each function plans one for a volume, or returns None if none fits."""
 import itertools
 
+import model
 from machines import machines
 from model import Snapshot, Volume, all_lvs, resized, snapshots, volumes
 from system import demand
@@ -82,6 +83,7 @@ def create(dice, _):
         return None
     order = working(dice.sample(machines, len(machines)))
     new, options = plan_volume(dice, order, resized([], 8), ["pair", "pair", "plain", *KINDS])
+    options += " --checksums off" * (not model.checksums)
     return Command(f"volume create {new} --size 8M{options}", lambda: add_volume(new),
                    order, needs=new.roles, tolerant=True)
 

@@ -10,6 +10,7 @@ from system import MIB, say
 
 BLOCK = 4096
 volumes, snapshots = [], []
+checksums = True    # new volumes get them
 write_numbers = itertools.count(1)
 
 
@@ -61,6 +62,7 @@ class Volume:
     def __init__(self, name, roles, data, failover=False, shared=False):
         self.name, self.data, self.failover, self.shared = name, data, failover, shared
         self.roles = roles      # for each of its machines: "data", "witness" or "async"
+        self.damaged = set()    # the machines whose copies have had silent damage
         self.uuid = self.primary = self.status = self.last_write = None
 
     def __repr__(self):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """Compares the machines with the model."""
+import model
 from machines import machines
 from model import Access, device_in, is_primary, snapshots, volumes
 from system import MIB, demand
@@ -60,6 +61,16 @@ def check_copy(volume, machine, texts, data_offset):
     demand(not missing, f"{what} lacks {sorted(missing)}")
 
 
+def check_repairs(volume, status):
+    demand(status["checksums"] == model.checksums, f"{volume} has checksums: {status['checksums']}")
+    demand(not status["lost"], f"{volume} has lost sectors")
+    repaired = [node["index"] for node in status["nodes"] if node["checksum_repaired"]]
+    if repaired:
+        volume.find_primary()
+        demand(set(repaired) <= {volume.node_on(machine) for machine in volume.damaged},
+               f"{volume} counts repairs on nodes {repaired}, and {volume.damaged} had damage")
+
+
 def check_volume(volume, running):
     primaries = [m for m, status in running.items() if is_primary(status)]
     demand(len(primaries) == 1, f"each status is 0, but {volume} has the primaries {primaries}")
@@ -68,6 +79,7 @@ def check_volume(volume, running):
     volume.data = [{text} for text in blocks]
     for machine in volume.holders("data", "async"):
         check_copy(volume, machine, blocks, status["data_offset"])
+    check_repairs(volume, status)
     roles = sorted("witness" if node["witness"] else "async" if node["asynchronous"] else "data"
                    for node in status["nodes"])
     found = status["name"], bool(status["failover_ms"]), status["shared"], roles

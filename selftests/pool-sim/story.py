@@ -8,6 +8,8 @@ import random
 import re
 import sys
 
+import damage
+import model
 import oracle
 from admin import Operator
 from faults import FAULTS
@@ -20,6 +22,7 @@ def play(seed, rounds, complaints):
     dice = random.Random(seed)
     operator, faults = Operator(dice), dice.choices(FAULTS, k=rounds)
     say(f"seed {seed}: {', '.join(each.__name__ for each in operator.plans + faults)}")
+    model.checksums = random.Random(f"{seed} checksums").random() < 5 / 6
     set_up()
     for number, fault in enumerate(faults):
         # So a round that goes another way after a change of DST does not change all later ones.
@@ -28,6 +31,10 @@ def play(seed, rounds, complaints):
         fault(operator, operator.prepare())
         operator.settle()
     oracle.check_snapshots()
+    if model.checksums:
+        dice.seed(f"{seed} damage")
+        say("---- the last round: silent damage")
+        damage.play(operator, operator.prepare())
     oracle.check_machine_list(dice.choice(machines))
     complaint = re.search(f"({complaints}).*", run("dmesg"))
     demand(not complaint, f"the kernel says: {complaint and complaint[0]}")
