@@ -529,6 +529,21 @@ static void attribute_errors(struct dstb_fill *fill, bool alone)
 	}
 }
 
+/* Consecutive extents have consecutive pages in the table, which share a write. */
+static bool store_sums(struct dstb_fill *fill)
+{
+	const struct dstb_switch *s = fill->switches, *end = s + fill->nr;
+	u32 nr;
+
+	for (; s < end; s += nr) {
+		for (nr = 1; s + nr < end && s[nr].extent == s->extent + nr;)
+			nr++;
+		if (!dstb_sums_store_extents(fill->members->wi->sums, s->extent, nr))
+			return false;
+	}
+	return true;
+}
+
 /* The sums change before the data, so that no export forgets the zeroes too early (C18). */
 static void sum_batch(struct dstb_fill *fill)
 {
@@ -546,10 +561,12 @@ static void sum_batch(struct dstb_fill *fill)
 					      dstb_first_write_data_find(fill->payload, extent,
 									 __ffs(left)));
 	}
-	/* No write waits for this batch. Its bits would only lengthen the resync after a crash. */
-	fill->switching.has_sums = fill->background && sums->on;
-	for (i = 0; fill->switching.has_sums && i < fill->nr; i++)
-		fill->switching.has_sums = dstb_sums_store_extent(sums, fill->switches[i].extent);
+	/*
+	 * No write waits for this batch. Its bits would only lengthen the resync after a crash. But
+	 * several holders need those anyway.
+	 */
+	fill->switching.has_sums = fill->background && sums->on && fill->switches->to.nr == 1 &&
+				   store_sums(fill);
 }
 
 static void fill_batch(struct dstb_fill *fill)

@@ -251,7 +251,7 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 		each_move(moves, batch, copy_stale);
 	/* Sums that change later belong to writes, whose bits go to the new holders. */
 	for (i = 0; i < batch->nr && moves->members->wi->sums->on; i++)
-		dstb_sums_store_extent(moves->members->wi->sums, batch->switches[i].extent);
+		dstb_sums_store_extents(moves->members->wi->sums, batch->switches[i].extent, 1);
 	each_move(moves, batch, lock_extent);
 	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
 		finish_copy(&batch->each[i], end);

@@ -10,6 +10,7 @@
 #include "sums/tables.h"
 
 #define BATCH	64
+#define WAYS	4	/* places that are written at a time: those of two holders */
 
 /**
  * struct dstb_sums_batch - the pages that are being stored
@@ -17,16 +18,16 @@
  * @nr:		their number
  * @tables:	their holders
  * @taken:	the sectors that had changed
- * @mios:	their I/O for one place. Neighbours on a disk share the first one's
- * @leader:	for each, the element of @mios that has it
+ * @mios:	their I/O for some places. Neighbours on a disk share the first one's
+ * @leader:	for each page, the element of @mios that has it
  */
 struct dstb_sums_batch {
 	struct dst_disk_sums bufs[BATCH][DST_DISK_SUMS_PAGE];
 	u32 nr;
 	struct dstb_tables tables[BATCH];
 	u8 taken[BATCH];
-	struct dstb_meta_io mios[BATCH];
-	u8 leader[BATCH];
+	struct dstb_meta_io mios[WAYS * BATCH];
+	u8 leader[WAYS][BATCH];
 };
 
 /* Returns memory for vfree(), or NULL. */
@@ -111,7 +112,7 @@ static void note_result(struct dstb_sums_batch *batch, u32 i, u32 place)
 {
 	struct dstb_tables *tables = &batch->tables[i];
 	const struct dstb_table *table = &tables->all[place / 2];
-	const struct dstb_meta_io *mio = &batch->mios[batch->leader[i]];
+	const struct dstb_meta_io *mio = &batch->mios[batch->leader[place % WAYS][i]];
 
 	/* The size of a disk is not known before its first link. */
 	if (place < DSTB_PLACES(tables) && !dstb_node_is_ready(table->node))
@@ -126,26 +127,37 @@ static void note_result(struct dstb_sums_batch *batch, u32 i, u32 place)
 		dstb_node_data_error(table->node, DSTB_NO_EXTENT, mio->status, "writing checksums");
 }
 
-static void write_place(struct dstb_node_set *set, struct dstb_sums_batch *batch, u32 place)
+static void prepare_place(struct dstb_sums_batch *batch, u32 place)
 {
-	struct dstb_meta_io *mio = batch->mios;
+	struct dstb_meta_io *mio = batch->mios + place % WAYS * batch->nr;
+	u8 *leader = batch->leader[place % WAYS];
 	u32 i;
 
 	for (i = 0; i < batch->nr; i++, mio++) {
 		*mio = dstb_tables_io(&batch->tables[i], place, REQ_OP_WRITE, batch->bufs[i]);
 		if (!batch->tables[i].writes)
 			mio->node = NULL;
-		batch->leader[i] = i;
-		if (i && extends(&batch->mios[batch->leader[i - 1]], mio)) {
-			batch->leader[i] = batch->leader[i - 1];
+		leader[i] = mio - batch->mios;
+		if (i && extends(&batch->mios[leader[i - 1]], mio)) {
+			leader[i] = leader[i - 1];
 			mio->node = NULL;
 		} else if (mio->node && dstb_node_is_write_behind(mio->node)) {
 			mio->bulk = &into_backlog;
 		}
 	}
-	dstb_meta_io_run(set, batch->mios, batch->nr);
-	for (i = 0; i < batch->nr; i++)
-		note_result(batch, i, place);
+}
+
+static void write_places(struct dstb_node_set *set, struct dstb_sums_batch *batch, u32 first,
+			 u32 end)
+{
+	u32 place, i;
+
+	for (place = first; place < end; place++)
+		prepare_place(batch, place);
+	dstb_meta_io_run(set, batch->mios, (end - first) * batch->nr);
+	for (place = first; place < end; place++)
+		for (i = 0; i < batch->nr; i++)
+			note_result(batch, i, place);
 }
 
 /* Returns true if each holder that gets writes has the page. */
@@ -184,8 +196,8 @@ static bool store_batch(struct dstb_sums *sums, struct list_head *pages)
 		tables->writes = !tables->err;
 		places = max(places, DSTB_PLACES(tables));
 	}
-	for (i = 0; i < places; i++)
-		write_place(sums->set, batch, i);
+	for (i = 0; i < places; i += WAYS)
+		write_places(sums->set, batch, i, min(i + WAYS, places));
 	for (i = 0; i < batch->nr; i++)
 		ok &= give_back(sums, &batch->tables[i], batch->taken[i]);
 	dstb_wake_var(&sums->starved);
@@ -239,13 +251,14 @@ bool dstb_sums_store(struct dstb_sums *sums)
 	return store_pages(sums, &sums->round, U32_MAX);
 }
 
-/* Like dstb_sums_store(), for one extent. It waits for one batch of the write-back at most. */
-bool dstb_sums_store_extent(struct dstb_sums *sums, u32 extent)
+/* Like dstb_sums_store(), for some extents. It waits for one batch of the write-back at most. */
+bool dstb_sums_store_extents(struct dstb_sums *sums, u32 first, u32 nr)
 {
 	LIST_HEAD(pages);
 
 	guard(mutex)(&sums->store_lock);
-	dstb_cache_take_extent(sums, extent, &pages);
+	while (nr--)
+		dstb_cache_take_extent(sums, first++, &pages);
 	return store_pages(sums, &pages, U32_MAX);
 }
 
