@@ -331,6 +331,11 @@ void dstb_write_behind_work_fn(void *arg)
 		/* It may have skipped writes since its resync last looked. */
 		if (dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
 			dstb_resync_kick(members->sync);
+		/* The summing pass waits until it is whole. */
+		if (node->write_behind.was_whole != dstb_node_is_whole(node)) {
+			node->write_behind.was_whole ^= true;
+			dstb_resync_kick(members->sync);
+		}
 	}
 }
 

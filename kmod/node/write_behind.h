@@ -129,6 +129,7 @@ struct dstb_backlog {
  * @asked:	the last barrier ack in its backlog. Only the meta_wq uses this
  * @tries:	attempts to catch up that have failed in a row. Only the meta_wq uses this
  * @recorded:	jiffies at which a record was last made for its barrier acks. Only on the meta_wq
+ * @was_whole:	it was a whole copy at the last look. Only on the meta_wq
  */
 struct dstb_node_write_behind {
 	u8 verdict;
@@ -136,6 +137,7 @@ struct dstb_node_write_behind {
 	struct dstb_barrier_ack asked;
 	u32 tries;
 	unsigned long recorded;
+	bool was_whole;
 };
 
 #endif /* _DSTB_WRITE_BEHIND_H */
