@@ -73,7 +73,8 @@ static int begin_resync(struct dstb_node *node, bool full)
 		dstb_bitmap_fill(wi, node);
 	} else if (!dstb_node_is_ready(node) &&
 		   (!dstb_node_is_write_behind(node) || !node->sync.missed)) {
-		err = dstb_bitmap_merge(wi, node, dstb_has_parity(&node->set->map.geo));
+		err = dstb_bitmap_merge(wi, node, dstb_has_parity(&node->set->map.geo) ?
+					DSTB_MERGE_STALE : DSTB_MERGE_ONLY);
 	}
 	err = err ?: dstb_stripes_join(wi, node, full) ?: dstb_missed_track(wi, node, full);
 	if (err)
@@ -110,7 +111,7 @@ static int begin_partial(struct dstb_node *node)
 	node->sync.total = 0;
 	node->sync.done = 0;
 	node->sync.began_at = jiffies;
-	return dstb_bitmap_merge(wi, node, true);
+	return dstb_bitmap_merge(wi, node, DSTB_MERGE_STALE_UNLESS_LACKED);
 }
 
 /* A node that has missed no write may have missed sums. */
@@ -120,7 +121,7 @@ static int keep_data(struct dstb_node *node)
 	int err = 0;
 
 	if (wi->sums->on && (READ_ONCE(node->sums.was_skipped) || !dstb_node_in_sync(node)))
-		err = dstb_bitmap_merge(wi, node, true);
+		err = dstb_bitmap_merge(wi, node, DSTB_MERGE_STALE);
 	return err ?: dstb_missed_track(wi, node, false);
 }
 

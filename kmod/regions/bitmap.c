@@ -467,7 +467,8 @@ static void add_blocks(struct dstb_write_intent *wi, unsigned long *theirs, u32 
 		dstb_write_intent_kick(wi);
 }
 
-static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool store, bool stale)
+static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool store,
+		 enum dstb_merge how)
 {
 	u32 first, nr, bit;
 	int err;
@@ -478,7 +479,11 @@ static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool
 		if (err)
 			return err;
 		add_blocks(wi, reader->bits, first, nr, store);
-		if (stale && !bitmap_empty(reader->bits, regions_in(wi, first, nr)))
+		if (how == DSTB_MERGE_STALE_UNLESS_LACKED && !dstb_has_parity(&wi->set->map.geo))
+			bitmap_andnot(reader->bits, reader->bits,
+				      reader->node->sync.lacks + BIT_WORD(first * BLOCK_BITS),
+				      regions_in(wi, first, nr));
+		if (how && !bitmap_empty(reader->bits, regions_in(wi, first, nr)))
 			dstb_stale_add(wi, reader->node, first * BLOCK_BITS, reader->bits,
 				       regions_in(wi, first, nr));
 		/* It may have lost its last writes unnoticed. So compare the shards there. */
@@ -493,16 +498,16 @@ static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool
  * dstb_bitmap_merge() - add the bits of a node to the volume's bitmap
  * @wi:		the bitmap of the volume
  * @node:	the node, not ready yet
- * @stale:	no resync replaces its sums, so its regions become stale (C16)
+ * @how:	where no resync replaces its sums, so that its regions become stale (C16)
  *
  * New bits go to the other nodes at once, because a write treats a bit in memory as durable.
  *
  * Context: the volume's meta_wq.
  * Return: 0 or a negative errno.
  */
-int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool stale)
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, enum dstb_merge how)
 {
-	return merge(wi, &(struct reader) { node, wi->map->buf, wi->map->bits }, true, stale);
+	return merge(wi, &(struct reader) { node, wi->map->buf, wi->map->bits }, true, how);
 }
 
 /**
@@ -517,8 +522,8 @@ int dstb_bitmap_load(struct dstb_write_intent *wi, struct dstb_node *node)
 {
 	u32 bytes = min(nr_blocks(wi), BATCH) * BLOCK_BYTES;
 	void *buf = vmalloc(2 * bytes);
-	int err = buf ? merge(wi, &(struct reader) { node, buf, buf + bytes }, false, false) :
-			-ENOMEM;
+	int err = buf ? merge(wi, &(struct reader) { node, buf, buf + bytes }, false,
+			      DSTB_MERGE_ONLY) : -ENOMEM;
 
 	vfree(buf);
 	return err;

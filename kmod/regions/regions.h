@@ -345,6 +345,12 @@ static inline bool dstb_slots_are_low(const struct dstb_write_intent *wi)
 }
 
 /* bitmap.c */
+enum dstb_merge {
+	DSTB_MERGE_ONLY,
+	DSTB_MERGE_STALE,
+	DSTB_MERGE_STALE_UNLESS_LACKED,
+};
+
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
 void dstb_bitmap_mark_extent(struct dstb_write_intent *wi, u32 extent,
 			     const struct dstb_extent *to);
@@ -360,7 +366,7 @@ bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
 bool dstb_bitmap_retry(struct dstb_write_intent *wi);
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
 void dstb_bitmap_write_many(struct dstb_write_intent *wi, unsigned long *nodes);
-int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool stale);
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, enum dstb_merge how);
 int dstb_bitmap_load(struct dstb_write_intent *wi, struct dstb_node *node);
 void dstb_bitmap_fill(struct dstb_write_intent *wi, const struct dstb_node *node);
 unsigned long *dstb_bitmap_alloc(u32 nr_regions);

@@ -145,7 +145,8 @@ static void finish_scrub(struct dstb_sync *sync)
 		status->last.time = ktime_get_real_seconds();
 		status->last.repaired = status->corrected;
 		status->last.skipped = status->skipped;
-		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
+		result = status->errors ? "differs" :
+			 status->skipped || status->unreadable ? "incomplete" : "same";
 	}
 	spin_unlock_irq(&sync->lock);
 	if (!result)

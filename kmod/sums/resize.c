@@ -22,11 +22,12 @@ static bool tables_overlap(const struct dstb_node *node, u64 size)
 	return step && step < dstb_geometry_sums_sectors(&node->set->map.geo, low);
 }
 
-static bool rewrite(struct dstb_sums *sums)
+/* The summing pass is still to come to the data from @summed on. */
+static bool rewrite(struct dstb_sums *sums, u64 summed)
 {
 	const struct dstb_geometry *geo = &sums->set->map.geo;
 	u32 len = dstb_page_sectors(sums), nr = 0, shard, written;
-	u64 address, end = dstb_extent_sectors(geo, geo->nr_extents);
+	u64 address, end = min(summed, dstb_address_end(geo));
 	bool ok = true;
 
 	for (address = 0; address < end; address += len) {
@@ -65,9 +66,11 @@ void dstb_sums_prepare_resize(struct dstb_sums *sums, struct dstb_sums_resize *z
 		if (table_of(set->nodes[i], sizes[i]) >
 		    table_of(set->nodes[i], set->nodes[i]->data_sectors))
 			WRITE_ONCE(set->nodes[i]->sums.other_size, sizes[i]);
+	z->covered = READ_ONCE(sums->state.summed);
 	scoped_guard(mutex, &sums->store_lock)
 		z->floor = (struct dstb_stamp) { sums->state.era, sums->count + 1 };
-	z->is_complete = !overlap && rewrite(sums);
+	if (overlap || !rewrite(sums, z->covered))
+		z->covered = 0;
 }
 
 /* Lets the next record void the old tables. In the freeze, before the nodes get the @sizes. */
@@ -80,12 +83,11 @@ void dstb_sums_switch_size(struct dstb_sums *sums, struct dstb_sums_resize *z, c
 		return;
 	guard(spinlock_irq)(&sums->set->lock);
 	sums->state.floor = z->floor;
-	if (!z->is_complete)
-		sums->state.summed = 0;
+	sums->state.summed = min(sums->state.summed, z->covered);
 	for (i = 0; i < sums->set->nr_data; i++) {
 		node = sums->set->nodes[i];
 		node->sums.other_size = 0;
-		if (!z->is_complete ||
+		if (!z->covered ||
 		    table_of(node, sizes[i]) >= table_of(node, node->data_sectors))
 			continue;
 		/* A disk that shrinks keeps its old table for now. A crash would lose it. */
@@ -100,7 +102,7 @@ void dstb_sums_finish_resize(struct dstb_sums *sums, const struct dstb_sums_resi
 {
 	u32 i;
 
-	if (z->summed && stored && rewrite(sums)) {
+	if (z->summed && stored && rewrite(sums, z->summed)) {
 		dstb_sums_note_summed(sums, z->summed);
 		dstb_nodes_kick_commit(sums->set);
 	}

@@ -89,12 +89,12 @@ struct dstb_sums_move {
 /**
  * struct dstb_sums_resize - a resize, which may move tables (C22)
  * @floor:	voids the old tables; zero if none moves
- * @is_complete: each holder has got all its pages again
+ * @covered:	each holder has got its pages again, up to this address
  * @summed:	the progress of the summing pass, while a disk that shrinks awaits its pages
  */
 struct dstb_sums_resize {
 	struct dstb_stamp floor;
-	bool is_complete;
+	u64 covered;
 	u64 summed;
 };
 
