@@ -153,7 +153,7 @@ rack() {
 
 @test "with one parity, a repair needs the wrong node" {
 	blank 12 a b c
-	coded 2 1 /dev/{a,b,c}
+	coded 2 1 --checksums off /dev/{a,b,c}
 	locate 128
 	spoil "$path" "$offset" 4096
 	refused differ dstctl volume scrub v --wait
@@ -170,7 +170,7 @@ rack() {
 
 @test "with two parities, a scrub repairs the wrong node, and the status names it" {
 	blank 12 a b c d
-	coded 2 2 /dev/{a,b,c,d}
+	coded 2 2 --checksums off /dev/{a,b,c,d}
 	locate 128
 	spoil "$path" "$offset" 4096
 	prints '14M compared, .* were repaired' dstctl volume scrub v --wait

@@ -55,7 +55,7 @@ load ../lib/members
 
 @test "a scrub finds differences, and --repair removes them" {
 	export prefilled=1
-	filled_mirror
+	filled_mirror --checksums off
 	refused "under way" dstctl volume scrub v --stop
 	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said"
 	grep -qx "volume v: .* compared, nothing differs" "$BATS_TEST_TMPDIR/said"
@@ -121,7 +121,7 @@ load ../lib/members
 
 @test "the result of a scrub outlasts a crash, and only a complete scrub clears differences" {
 	export prefilled=1
-	local_pair 8
+	local_pair 8 --checksums off
 	status_says "last scrub: never"
 	spoil /dev/b 4096 4096
 	not dstctl volume scrub v --wait
@@ -236,7 +236,7 @@ load ../lib/members
 	disk a 64 > /dev/null
 	disk b 64 > /dev/null
 	dm_delay slow /dev/b 100 > /dev/null
-	volume v --policy mirror /dev/a /dev/mapper/slow
+	volume v --policy mirror --checksums off /dev/a /dev/mapper/slow
 	in_sync v
 	spoil /dev/b 4096 4096
 	dstctl volume scrub v

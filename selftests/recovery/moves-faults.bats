@@ -93,6 +93,7 @@ export BATS_TEST_TIMEOUT=300
 	policies linear
 	blank 10 a b
 	volume v --policy linear --size 7680k "$(dm_linear bad /dev/a)" /dev/b
+	dd if=/dev/urandom of=/dev/dst/v bs=4k seek=1919 count=1 oflag=direct status=none
 	dm_hole bad /dev/a $(((7 << 11) + 1016)) 16
 	dstctl node remove v 0
 	retry 100 volume_is v nr_nodes 1
