@@ -121,7 +121,7 @@ crashed() {
 
 @test "a mirror whose bitmap has got more blocks is assembled after a crash" {
 	large=82 mirror
-	room_for 39200 a b
+	room_for 39400 a b
 	dstctl volume resize v --size 39000M
 	writes $((38999 << 20))
 	[[ $("$superdump" --bitmap "$b") == *38999 ]]

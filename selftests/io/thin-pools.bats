@@ -222,6 +222,7 @@ scrub_beside_unreadable() {
 	local n
 	dmesg_allow 'medium error|I/O error|dm_kcopyd|device-mapper'
 	thin_pair
+	dstctl volume set v --checksums off
 	put "$old" /dev/dst/v
 	quiet v
 	snapshots

@@ -8,7 +8,7 @@ load ../lib/members
 
 @test "a scrub finds differences between nodes, and two copies are repaired only from a node that the operator names" {
 	export prefilled=1
-	pair 16
+	pair 16 --checksums off
 	patterns
 	put "$new" /dev/dst/v
 	quiet v
@@ -27,7 +27,7 @@ load ../lib/members
 }
 
 @test "with three copies a scrub names the wrong one, and repairs each sector from its majority" {
-	mirrored 3 16
+	mirrored 3 16 --checksums off
 	patterns
 	put "$new" /dev/dst/v
 	quiet v
@@ -51,7 +51,7 @@ load ../lib/members
 	policies mirror
 	for name in a b c d; do disk $name 16 > /dev/null; done
 	dm_linear flaw /dev/b > /dev/null
-	volume v --policy mirror /dev/a /dev/mapper/flaw /dev/c
+	volume v --policy mirror --checksums off /dev/a /dev/mapper/flaw /dev/c
 	patterns 1
 	put "$new" /dev/dst/v
 	in_sync v
@@ -254,6 +254,7 @@ bad_spot() {
 	dstctl volume clear v --accept-data-loss
 	sync /dev/dst/v
 	stop v
-	got "$old" /dev/a 3
-	got "$old" /dev/b 3
+	# The copy that matches the checksums has won.
+	got "$new" /dev/a 3
+	got "$new" /dev/b 3
 }
