@@ -37,7 +37,7 @@ load ../lib/peers
 	disk a 16 > /dev/null
 	disk b 16 > /dev/null
 	dm_delay slow /dev/a 0 > /dev/null
-	volume v --policy linear /dev/mapper/slow /dev/b
+	volume v --policy linear --checksums off /dev/mapper/slow /dev/b
 	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
 	background dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none
 	writer=$background

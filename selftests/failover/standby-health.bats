@@ -52,7 +52,7 @@ scribble() { dd if=/dev/urandom of="$1" bs=4k seek=$(($2 / 4)) count="$3" oflag=
 }
 
 @test "a standby knows that the copies differ, and a handover says so" {
-	cluster
+	cluster --checksums off
 	writes_on a
 	ns=a retry 60 volume_is v dirty 0
 	scribble /dev/b $((1024 + 12000)) 1
@@ -67,7 +67,7 @@ scribble() { dd if=/dev/urandom of="$1" bs=4k seek=$(($2 / 4)) count="$3" oflag=
 
 @test "a standby knows that the primary has found wrong data on its disk" {
 	machines a b c
-	on a volume create v --policy mirror export:a "$(at b)" "$(at c)" --failover 10
+	on a volume create v --policy mirror export:a "$(at b)" "$(at c)" --failover 10 --checksums off
 	on b volume attach v
 	writes_on a
 	ns=a retry 60 volume_is v dirty 0

@@ -16,7 +16,7 @@ distant() {
 	policies linear
 	far
 	remote b "$(disk b 1024 memory_backed=0 max_sectors=2048 hw_queue_depth=256 "${@:3}")"
-	volume v --policy linear --overwrite "dst://$far/b"
+	volume v --policy linear --overwrite --checksums off "dst://$far/b"
 	slow_link init far delay "$1ms" rate "$2" limit 100000
 	slow_link far init delay "$1ms" rate "$2" limit 100000
 }
