@@ -135,6 +135,8 @@ static void prepare_place(struct dstb_sums_batch *batch, u32 place)
 
 	for (i = 0; i < batch->nr; i++, mio++) {
 		*mio = dstb_tables_io(&batch->tables[i], place, REQ_OP_WRITE, batch->bufs[i]);
+		/* With parity all data has FUA, so no flush would follow while a region is busy. */
+		mio->fua = dstb_has_parity(&batch->tables[i].page->sums->set->map.geo);
 		if (!batch->tables[i].writes)
 			mio->node = NULL;
 		leader[i] = mio - batch->mios;
