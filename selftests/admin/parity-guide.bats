@@ -46,7 +46,7 @@ on_machine() { in_ns "$1" sh -c "${2/\/dev\/sd//dev/$1-}"; }
 	local offset
 	policies spread
 	blank 12 a b c
-	volume data --policy spread --param data=2 --param parity=1 /dev/{a,b,c}
+	volume data --policy spread --param data=2 --param parity=1 --checksums off /dev/{a,b,c}
 	patterns 4
 	put "$old" /dev/dst/data
 	offset=$(dstctl map data 0 --json | jq '.legs[] | select(.node == 2) | .sector * 512')

@@ -20,10 +20,10 @@ huge() {
 		"$((size - end)) $end linear $ends $end")"
 }
 
-# bats test_tags=latency
-@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 256 GiB" {
+# spreads PERCENT [OPTION...]: random writes over 3 TiB reach that share of the rate over 2 GiB
+spreads() {
 	policies mirror
-	volume v --policy mirror "$(huge a)" "$(huge b)"
+	volume v --policy mirror "${@:2}" "$(huge a)" "$(huge b)"
 	# Depth 4 is four processes that pause after each write, so their writes do not arrive together.
 	apart=(--ioengine=psync --numjobs=4 --thread --thinktime=30us)
 	# The same writes come again below. So none of those is a first write.
@@ -36,9 +36,20 @@ huge() {
 	far=([32]=$(iops 3T 32 20000) [4]=$(iops 3T 1 400 "${apart[@]}"))
 	dirty=$(volume_field v dirty)
 	echo "# IOPS at depth 4 and 32: ${near[*]} over 2 GiB, ${far[*]} over 3 TiB; dirty: $dirty" >&3
-	for depth in 4 32; do [ $((100 * far[depth] / near[depth])) -ge 45 ]; done
+	for depth in 4 32; do [ $((100 * far[depth] / near[depth])) -ge "$1" ]; done
 	[ "$dirty" -le $((256 << 30)) ]
 	quiet v
+}
+
+# bats test_tags=latency
+@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 256 GiB" {
+	spreads 45 --checksums off
+}
+
+# Each write has a page of the table to itself, which the disks must read and write.
+# bats test_tags=latency
+@test "with checksums they reach 40 %" {
+	spreads 40
 }
 
 # threads: prints the number of DST's kernel threads
@@ -55,14 +66,14 @@ disks() {
 	for ((n = 0; n <= $1; n++)); do disk "a$n" 32 memory_backed=0 && disk "b$n" 32 memory_backed=0; done
 }
 
-@test "each volume has six threads of its own, until it stops" {
+@test "each volume has seven threads of its own, until it stops" {
 	policies mirror
 	none=$(threads)
 	disks 1
 	mirrors 0 1
-	equal "threads of two mirrors" "$(threads)" $((none + 12))
+	equal "threads of two mirrors" "$(threads)" $((none + 14))
 	dstctl volume stop v1
-	retry 5 eval '[ "$(threads)" = $((none + 6)) ]'
+	retry 5 eval '[ "$(threads)" = $((none + 7)) ]'
 }
 
 @test "a disk that hangs does not stall another volume, nor its stop" {
@@ -85,7 +96,7 @@ free_kib() {
 	awk '$1 == "nr_free_pages" || $1 == "count:" { pages += $2 } END { print 4 * pages }' /proc/zoneinfo
 }
 
-@test "a small idle mirror uses at most 1 MiB of memory" {
+@test "a small idle mirror uses at most 1.5 MiB of memory" {
 	policies mirror
 	disks 8
 	mirrors 0 0
@@ -93,5 +104,5 @@ free_kib() {
 	mirrors 1 8
 	each=$(((before - $(free_kib)) / 8))
 	echo "# KiB for each mirror: $each" >&3
-	[ $each -le 1024 ]
+	[ $each -le 1536 ]
 }

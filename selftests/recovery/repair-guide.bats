@@ -79,6 +79,7 @@ filled() {
 @test "the guide repairs copies that differ" {
 	disks sdb sdc
 	filled mirror /dev/sdb /dev/sdc
+	dstctl volume set data --checksums off
 	spoil /dev/sdc $((1 << 20)) 4096
 	not dstctl volume scrub data --wait
 	section "Copies that differ"
