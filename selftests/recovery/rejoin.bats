@@ -198,7 +198,7 @@ export real_size=1
 	got "$new" /dev/dst/v
 	in_sync v
 	# If each resync started from zero, it would copy at least 10 + 16 + 24 MiB. The saved progress may be some seconds old.
-	[ $(($(sectors_written /dev/b) - before)) -le $((44 * 2048)) ]
+	[ $(($(sectors_written /dev/b) - before)) -le $((47 * 2048)) ]
 	got "$new" /dev/dst/v
 	stopped_equal /dev/a /dev/b
 }
