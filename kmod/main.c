@@ -75,6 +75,7 @@ static void __exit dstb_exit(void)
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();
 	dstb_corks_exit();
+	dstb_write_copies_exit();
 	dstb_cache_exit();
 	dstb_workqueues_exit();
 	kmem_cache_destroy(dstb_io_cache);

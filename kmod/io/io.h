@@ -340,6 +340,7 @@ void dstb_write_resume(struct dstb_intent *intent);
 struct bio *dstb_write_copy_new(struct dstb_io_path *path, u64 address, u32 *nr_sectors,
 				bool nowait);
 void dstb_write_copy_free(struct dstb_io_path *path, struct bio *bio);
+void dstb_write_copies_exit(void);
 int dstb_write_copies_init(struct dstb_io_path *path);
 
 #endif /* _DSTB_IO_H */

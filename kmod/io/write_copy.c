@@ -3,6 +3,7 @@
  * The private pages of a write with checksums (C5). Each block lies in one piece there, at the
  * offset that it has on the disks.
  */
+#include <linux/percpu.h>
 #include <linux/slab.h>
 
 #include "io/io.h"
@@ -10,12 +11,21 @@
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 #define RESERVE		2	/* copies, each in one piece */
 #define RESERVE_BYTES	max_t(u32, SZ_32K, PAGE_SIZE)
+#define SPARES		32
 
 struct write_copy {
 	struct bio bio;
 	bool reserved;
 	struct bio_vec vecs[];
 };
+
+/* Copies of one page. The kernel clears each new page, which costs as much as the copy. */
+struct spares {
+	u32 nr;
+	struct write_copy *all[SPARES];
+};
+
+static DEFINE_PER_CPU(struct spares, cpu_spares);
 
 /* A socket or a disk that hangs may still have a reference on a page. */
 static void copy_free(void *arg, void *unused)
@@ -57,6 +67,36 @@ static struct write_copy *copy_new(u32 offset, u32 bytes, gfp_t gfp, bool in_one
 	return copy;
 }
 
+static struct write_copy *take_spare(u32 offset, u32 bytes)
+{
+	struct write_copy *copy;
+	struct spares *spares;
+
+	scoped_guard(irqsave) {
+		spares = this_cpu_ptr(&cpu_spares);
+		if (!spares->nr || offset + bytes > PAGE_SIZE)
+			return NULL;
+		copy = spares->all[--spares->nr];
+	}
+	bio_init(&copy->bio, NULL, copy->vecs, 1, REQ_OP_WRITE);
+	__bio_add_page(&copy->bio, copy->vecs->bv_page, bytes, offset);
+	return copy;
+}
+
+static bool keep_spare(struct write_copy *copy)
+{
+	struct spares *spares;
+
+	if (copy->bio.bi_max_vecs > 1 || page_ref_count(copy->vecs->bv_page) > 1)
+		return false;
+	guard(irqsave)();
+	spares = this_cpu_ptr(&cpu_spares);
+	if (spares->nr == SPARES)
+		return false;
+	spares->all[spares->nr++] = copy;
+	return true;
+}
+
 static void *reserve_new(gfp_t gfp, void *unused)
 {
 	return copy_new(0, RESERVE_BYTES, gfp, true);
@@ -76,8 +116,9 @@ struct bio *dstb_write_copy_new(struct dstb_io_path *path, u64 address, u32 *nr_
 				bool nowait)
 {
 	u32 offset = address % DST_DISK_SUM_BLOCK << SECTOR_SHIFT;
-	struct write_copy *copy = copy_new(offset, *nr_sectors << SECTOR_SHIFT, GFP_OPTIONAL,
-					   false);
+	u32 bytes = *nr_sectors << SECTOR_SHIFT;
+	struct write_copy *copy = take_spare(offset, bytes) ?:
+				  copy_new(offset, bytes, GFP_OPTIONAL, false);
 
 	if (likely(copy) || nowait)
 		return copy ? &copy->bio : NULL;
@@ -97,8 +138,19 @@ void dstb_write_copy_free(struct dstb_io_path *path, struct bio *bio)
 
 	if (unlikely(copy->reserved))
 		mempool_free(copy, &path->write_copies);
-	else
+	else if (!keep_spare(copy))
 		copy_free(copy, NULL);
+}
+
+/* Frees what the CPUs have kept. No volume is left. */
+void dstb_write_copies_exit(void)
+{
+	struct spares *spares;
+	int cpu;
+
+	for_each_possible_cpu(cpu)
+		for (spares = per_cpu_ptr(&cpu_spares, cpu); spares->nr;)
+			copy_free(spares->all[--spares->nr], NULL);
 }
 
 /* Sets up path->write_copies. Returns 0 or -ENOMEM. May sleep. */
