@@ -66,9 +66,10 @@ def use_damaged_copy(operator: Operator, volume: Volume) -> None:
     if command:
         operator.give(command)
     if snapshots != before:
-        snapshots[:] = snapshots[len(before):]
         volume.write(operator.dice)
+        del snapshots[:len(before)]     # so that the plan takes the new one
         command = operator.plan(volume, [commands.roll_back])
+        snapshots[:0] = before
         if command:
             operator.give(command)
 
