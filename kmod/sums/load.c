@@ -243,7 +243,18 @@ void dstb_tables_read(struct dstb_tables *all, u32 nr, struct dstb_meta_io *mios
 	}
 }
 
-static int read_tables(struct dstb_sums_page *page)
+/* The table of a write-behind holder lags, and so can't be compared. It gets the page again. */
+static void renew_unread(const struct dstb_tables *tables)
+{
+	struct dstb_sums_page *page = tables->page;
+	u32 i;
+
+	guard(spinlock_irq)(&page->lock);
+	for (i = 0; i < tables->nr; i++)
+		dstb_page_note_change(page, all_sectors(page) & ~tables->all[i].current_sectors);
+}
+
+static int read_tables(struct dstb_sums_page *page, bool audits)
 {
 	void *buf = mempool_alloc(&page->sums->buffers, GFP_NOIO);
 	struct dstb_tables tables;
@@ -252,13 +263,15 @@ static int read_tables(struct dstb_sums_page *page)
 	dstb_tables_find(&tables, page, false);
 	dstb_tables_read(&tables, 1, &mio, buf);
 	mempool_free(buf, &page->sums->buffers);
+	if (audits)
+		renew_unread(&tables);
 	return tables.err;
 }
 
 /* Returns 0; or -EAGAIN if a holder is away. The page has the others' sums then. Sleeps. */
 int dstb_page_confirm(struct dstb_sums_page *page)
 {
-	return dstb_page_is_confirmed(page) ? 0 : read_tables(page);
+	return dstb_page_is_confirmed(page) ? 0 : read_tables(page, false);
 }
 
 /* Gets the sums of a range, as far as the holders in service have them. Sleeps. */
@@ -276,5 +289,5 @@ void dstb_page_load(struct dstb_sums_page *page, u64 address, u32 nr_sectors)
 void dstb_page_audit(struct dstb_sums_page *page, u32 scrub)
 {
 	if (xchg(&page->audit, scrub) != scrub || !dstb_page_is_confirmed(page))
-		read_tables(page);
+		read_tables(page, true);
 }
