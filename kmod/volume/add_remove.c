@@ -87,6 +87,12 @@ static int set_data_size(struct dstb_change *c)
 
 	for (i = 0; i < set->nr_data; i++)
 		largest = max(largest, set->nodes[i]->data_sectors);
+	/* The table of sums lies in that margin. It yields only if all extents then fit. */
+	if (c->vol->sums.on) {
+		largest = min(largest, dstb_address_end(&set->map.geo));
+		if (largest > dstb_node_capacity(&set->map.geo, size))
+			largest = 0;
+	}
 	if (!c->joins->config.witness)
 		c->joins->data_sectors = clamp(largest,
 					       dstb_node_safe_capacity(&set->map.geo, size, false),
