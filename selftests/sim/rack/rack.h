@@ -292,6 +292,8 @@ void rot_note_rescue(void);
 void rot_watch(void);
 /* A scrub has read all holders. It must have repaired each cell that one of them has, and sums. */
 void rot_check_scrub(void);
+/* On a healthy volume, each cell must have a sum, unless something explains its lack. */
+void rot_check_sums(void);
 /* The repairs are over. */
 void rot_forget(void);
 

@@ -186,8 +186,12 @@ void rot_watch(void)
 		cell->was_damaged |= cell->spoiled || cell->garbled || cell->ruined;
 		if (!is_marked(cell))
 			cell->newer = 0;
-		/* A new holder lacks a lost block, and another holder may restore it. */
-		if (cell->stranded || cell->ruined || cell->in_window)
+		/*
+		 * A new holder lacks a lost block, and another holder may restore it. A mixed copy
+		 * on a thin disk changes when a write uncovers an earlier user.
+		 */
+		if (cell->stranded || cell->ruined || cell->in_window ||
+		    fates[cell->extent].may_be_mixed)
 			damaged |= view.places[cell->extent].holders;
 		if (!is_rotten(cell))
 			continue;
@@ -198,6 +202,21 @@ void rot_watch(void)
 	repairs_watch(view.repaired, view.in_sync, damaged);
 	if (view.info.lost && !parity.data)
 		dst_range__for_each(machines[0].dst, VOLUME, see_range, NULL);
+}
+
+void rot_check_sums(void)
+{
+	struct cell *cell;
+
+	view_update(true);
+	if (!checksums || parity.data || !view.runs || view.members != faults.sure ||
+	    view.info.moving || view.info.checksums_done < view.info.checksums_total)
+		return;
+	for_each_cell(cell)
+		if (cell_has_data(cell) && cell->oldest == cell->newest && !cell->was_damaged &&
+		    !cell->may_lack_sum && !cell->foreign && !fates[cell->extent].bad_tables &&
+		    now() > cell->renewed_at + DIRTY && !summed_disks(cell, serving(cell)))
+			finding("no holder has the sum of %s", cell_name(cell));
 }
 
 static void check_cell(struct cell *cell)

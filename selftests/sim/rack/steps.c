@@ -308,6 +308,10 @@ static void volume_grows(u64 *random, unsigned int id)
 	if (extents > MOST_EXTENTS)
 		return;
 	say("%u: the volume grows to %u extents", id, extents);
+	/* C22: the table of a large volume follows the last slot. */
+	if (checksums && rack.extent_size > MIB && !(extents % 2))
+		for (unsigned int disk = 0; disk < BAYS; disk++)
+			bay_enlarge(disk, 1);
 	/* The device grows a moment after the map. */
 	load_is_idle = true;
 	dstctl_or_discard(false, "volume resize v --size %llu", extents * extent_bytes());
@@ -511,6 +515,7 @@ static void run_step(u64 seed, unsigned int id)
 		return;
 	}
 	load_run(30);
+	rot_check_sums();
 	probe(&random);
 	if (!draw(&random, 3))
 		time_passes(&random, id);
