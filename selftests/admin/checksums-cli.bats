@@ -72,12 +72,32 @@ advice() { dstctl status v --json | jq -er --arg code "$1" 'first(.[0].problems[
 	retry 30 volume_is v lost 4096
 	not reads 8192
 	run -3 dstctl status v
-	[[ $output == *"with the right checksums"*"begin at sector 16"*"DAMAGED"* ]]
+	[[ $output == *"with the right checksums"*"begin at sector 16"*"clear --sectors"*"DAMAGED"* ]]
+	[[ $output != *"no differences"* ]]
 	eval "$(advice sectors-lost) --wait"
 	reads 8192
 	dstctl status v
 	dstctl volume set v --checksums off
 	equal started "$(dstctl volume scrub --all --json | jq -c .started)" '[]'
+}
+
+@test "with parity, the advice finds the block of a row that has too few right shards" {
+	local name sector
+	policies spread
+	for name in a b c; do disk $name 32 > /dev/null; done
+	volume v --policy spread --param data=2 --param parity=1 /dev/a /dev/b /dev/c
+	writes 0 256
+	quiet v
+	while read -r name sector; do
+		raw=1 spoil "$name" $((sector * 512)) 4096
+	done < <(dstctl map v 0 | sed -nE 's/.*\((.*)\).* ([0-9]+) of its disk: shard (P|D0).*/\1 \2/p')
+	not dstctl volume scrub v --wait
+	status_says "badblocks -b 4096"
+	equal blocks "$(badblocks -b 4096 /dev/dst/v)" 0
+	dstctl volume clear v --sectors --accept-data-loss | grep 'nothing was written'
+	writes 0 1
+	dstctl volume scrub v --wait
+	retry 30 dstctl status v
 }
 
 @test "a disk without room for checksums is adopted, and gets them by the advice of the status" {

@@ -87,7 +87,12 @@ static int clear_sectors(struct context *ctx)
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "cleared", name, "bytes",
 					    number_json(zeroing.bytes)));
-	printf("%s: %s of lost sectors read as zeroes now\n", name, size_text(zeroing.bytes, size));
+	if (zeroing.bytes)
+		printf("%s: %s of lost sectors read as zeroes now\n", name,
+		       size_text(zeroing.bytes, size));
+	else
+		printf("%s: no sectors are listed as lost, so nothing was written. If reads fail, see 'dstctl status %s'\n",
+		       name, name);
 	return 0;
 }
 

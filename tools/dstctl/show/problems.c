@@ -284,7 +284,7 @@ static void advise_accepting_damage(json_t *problem, const json_t *volume, const
 	char text[MESSAGE_SIZE];
 
 	snprintf(text, sizeof(text),
-		 "But node %ju may still have them, and a scrub tries its disk again. Or accept what it has, although its version MAY BE OLD OR DAMAGED",
+		 "The command for that is 'dstctl volume clear --sectors'. But node %ju may still have them, and a scrub tries its disk again. Or accept what it has, although its version MAY BE OLD OR DAMAGED",
 		 number);
 	add_advice(problem, text);
 	json_array_clear(json_object_get(problem, "commands"));
@@ -580,9 +580,11 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 	add_lost_sectors(problems, volume);
 	add_failed_requests(problems, volume);
 	if (volume->unreadable > volume->lost + volume->failed_reads) {
-		problem = add_problem(problems, "data-unreadable",
-				      "%s have sectors that %s. The kernel's log names them",
+		problem = add_problem(problems, "data-unreadable", "%s have sectors that %s",
 				      size_text(volume->unreadable, size), unreadable(volume));
+		add_advice(problem, volume->data_shards ?
+				    "'badblocks -b 4096' on the volume lists their blocks" :
+				    "The kernel's log names them");
 		add_advice(problem, "Write them again, for example from a backup. Then check");
 		add_command(problem, "dstctl volume scrub %s", volume->name);
 	}

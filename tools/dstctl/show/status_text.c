@@ -132,7 +132,7 @@ const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 		len += sprintf(buf + len, ", %s were repaired", size_text(repaired, text));
 	if (mismatched)
 		len += sprintf(buf + len, ", %s differ", size_text(mismatched, text));
-	if (!repaired && !mismatched)
+	if (!repaired && !mismatched && !json_number(volume, "unreadable"))
 		len += sprintf(buf + len, ", no differences");
 	if (skipped)
 		sprintf(buf + len, ", %s not compared on every copy", size_text(skipped, text));
