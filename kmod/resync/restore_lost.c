@@ -225,7 +225,7 @@ void dstb_restore_lost_report(struct dstb_sync *sync)
 {
 	if (!sync->restored)
 		return;
-	pr_info("volume %s: lost sectors in %u pages could be read again, and were repaired\n",
+	pr_info("volume %s: lost sectors in %u pages were restored from a copy\n",
 		sync->set->client.name, sync->restored);
 	sync->restored = 0;
 	dstb_nodes_kick_commit(sync->set);

@@ -132,6 +132,7 @@ static bool settles_differences(struct dstb_sync *sync)
 static void finish_scrub(struct dstb_sync *sync)
 {
 	struct dstb_scrub_status *status = &sync->status;
+	bool has_lost = dstb_lost_has(&sync->wi->damage->lost, 0, DST_DISK_MISMATCHED);
 	bool settles = settles_differences(sync);
 	const char *result = NULL;
 
@@ -146,7 +147,7 @@ static void finish_scrub(struct dstb_sync *sync)
 		status->last.repaired = status->corrected;
 		status->last.skipped = status->skipped;
 		result = status->errors ? "differs" :
-			 status->skipped || status->unreadable ? "incomplete" : "same";
+			 status->skipped || status->unreadable || has_lost ? "incomplete" : "same";
 	}
 	spin_unlock_irq(&sync->lock);
 	if (!result)
