@@ -193,7 +193,7 @@ static void search_copies(struct search *s)
 	examine_all(s, ~(s->current_copies | first), for_old);
 }
 
-/* The write has FUA, because no bit covers it. If it fails, the next read or scrub tries again. */
+/* The write has FUA, because no bit covers it. If it fails, each verification tries again. */
 static void repair(struct search *s, u32 leg)
 {
 	unsigned long blocks = s->failing[leg] & ~s->left;
@@ -203,8 +203,12 @@ static void repair(struct search *s, u32 leg)
 	for (; blocks; blocks &= ~GENMASK(end - 1, first)) {
 		first = __ffs(blocks);
 		end = end_of_io(s, blocks, first);
-		if (transfer(s, REQ_OP_WRITE, leg, first, end))
+		if (transfer(s, REQ_OP_WRITE, leg, first, end)) {
+			s->mend->still_wrong = true;
+			dstb_suspect_report(s->mend->wi,
+					    s->mend->address >> node->set->map.geo.shift);
 			continue;
+		}
 		/* A copy that may be newer has only had a write that the others lack. */
 		damaged = hweight32(GENMASK(end - 1, first) & ~s->newer[leg]);
 		if (!damaged)

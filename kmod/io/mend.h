@@ -21,6 +21,7 @@
  *		no sum, or have lost sectors, and @buf is unchanged there; except for @unreadable
  * @unreadable:	gets those that no disk has returned
  * @repaired:	gets the number of blocks that were overwritten on disks
+ * @still_wrong: gets true if a disk has not taken its repair
  */
 struct dstb_mend {
 	struct dstb_write_intent *wi;
@@ -32,6 +33,7 @@ struct dstb_mend {
 	u32 verified;
 	u32 unreadable;
 	u32 repaired;
+	bool still_wrong;
 };
 
 /* What a block of a shard is worth (C21). */

@@ -198,6 +198,7 @@ struct dstb_copier *dstb_copier_get(struct dstb_sync *sync)
 	copier->locked = NULL;
 	copier->has_extent = false;
 	copier->mended = 0;
+	copier->still_wrong = false;
 	copier->met_damage = false;
 	return copier;
 }

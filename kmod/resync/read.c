@@ -130,6 +130,7 @@ static int read_back(const struct damage *d, u32 at, u32 len, const void *buf)
 static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
 	const struct dstb_leg_addr *leg = &d->place->legs[d->leg];
+	bool wrong_shard = d->copier->rows && d->copier->met_damage;
 	struct dstb_node *node = node_of(d, d->leg);
 	int err;
 
@@ -143,8 +144,12 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
 	/* The caller has the data. The next read that fails here tries again. */
-	if (err == -ENOSPC || (err && dstb_run_splits_chunk(d->copier, d->leg)))
+	if (err == -ENOSPC || (err && dstb_run_splits_chunk(d->copier, d->leg))) {
+		d->copier->still_wrong |= wrong_shard;
+		if (wrong_shard)
+			dstb_suspect_report(d->sync->wi, dstb_region_extent(d->sync->wi, d->nr));
 		return 0;
+	}
 	if (!err)
 		err = read_back(d, at, len, buf);
 	if (err == -EAGAIN)
@@ -154,7 +159,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 		return -EAGAIN;
 	}
 	d->repaired += len;
-	if (d->copier->met_damage) {
+	if (wrong_shard) {
 		d->copier->met_damage = false;
 		d->copier->mended += len;
 		atomic64_add(len, &node->sums.repaired);

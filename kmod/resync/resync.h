@@ -133,7 +133,8 @@ struct dstb_baseline {
  * @locked:	and while writes wait for this region; or NULL
  * @has_extent:	it has locked its extent exclusively, so no write can reach its run
  * @mended:	sectors that failed their sums, and were repaired while it read its run
- * @met_damage:	with parity: a shard has failed its sum, and is not repaired yet
+ * @still_wrong: a disk has not taken such a repair
+ * @met_damage:	a block has failed its sum, and is not repaired yet
  * @bulk:	the owner of its I/O
  * @baseline:	for dstb_sync_is_valid()
  * @from:	a run of the source
@@ -156,6 +157,7 @@ struct dstb_copier {
 	const struct dstb_region *locked;
 	bool has_extent;
 	u32 mended;
+	bool still_wrong;
 	bool met_damage;
 	struct dstb_bulk bulk;
 	struct dstb_baseline baseline;

@@ -89,6 +89,7 @@ static int scrub_run(struct dstb_copier *copier)
 	err = copier->rows ? dstb_scrub_rows(copier) : dstb_scrub_run(copier, &sync->scrub.order);
 	guard(spinlock_irq)(&sync->lock);
 	region->corrected += copier->mended;
+	region->missed |= copier->still_wrong;
 	return err;
 }
 

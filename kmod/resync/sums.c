@@ -45,6 +45,7 @@ static int mend_blocks(const struct reading *r, u32 at, u32 end)
 		mend.wanted |= matches(r, at) ? 0 : BIT(i);
 	err = mend.wanted ? dstb_mend(&mend) : 0;
 	r->copier->mended += mend.repaired * BLOCK;
+	r->copier->still_wrong |= mend.still_wrong;
 	return err ?: mend.unreadable ? -EIO : 0;
 }
 
@@ -57,7 +58,10 @@ static int check_beside_writes(const struct reading *r, u32 at)
 	if (dstb_page_is_busy(r->page, address) || matches(r, at))
 		return 0;
 	err = dstb_sync_read_raw(r->copier, r->leg, at, BLOCK, data_of(r, at));
-	return err ?: dstb_page_is_busy(r->page, address) || matches(r, at) ? 0 : -EIO;
+	if (err || dstb_page_is_busy(r->page, address) || matches(r, at))
+		return err;
+	r->copier->met_damage = true;
+	return -EIO;
 }
 
 static int check_shard(const struct reading *r, u32 at)
@@ -108,6 +112,9 @@ int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, 
 		dstb_page_load(r.page, address, nr_sectors);
 	if (!err && dstb_needs_confirmation(copier->sync->wi, r.page, address))
 		err = dstb_page_confirm(r.page);
+	/* A verification takes no lock, so a discard may have come first. */
+	if (!dstb_map_has_data(&copier->sync->set->map, address))
+		end = 0;
 	for (at += -address % BLOCK; at < end && !err;
 	     at += mends ? DSTB_MEND_BLOCKS * BLOCK : BLOCK)
 		err = mends ? mend_blocks(&r, at, min(at + DSTB_MEND_BLOCKS * BLOCK, end)) :

@@ -13,7 +13,23 @@
 
 static int repair_leg(struct dstb_copier *copier, u32 leg)
 {
+	copier->met_damage = false;
 	return dstb_run_read_leg(copier, leg, copier->from);
+}
+
+static int read_locked(struct dstb_copier *copier, u32 leg)
+{
+	return dstb_run_read_only(copier, leg, copier->from) ?: copier->still_wrong ? -EIO : 0;
+}
+
+/* A block that has failed its sum beside writes may only have raced with one. */
+static int read_repaired(struct dstb_copier *copier, u32 leg)
+{
+	int err;
+
+	copier->met_damage = false;
+	err = dstb_run_read_only(copier, leg, copier->from);
+	return err == -EIO && copier->met_damage ? dstb_run_locked(copier, leg, read_locked) : err;
 }
 
 static int verify_run(struct dstb_copier *copier)
@@ -26,7 +42,7 @@ static int verify_run(struct dstb_copier *copier)
 		/* A policy may forbid the repair, so only the second read counts. */
 		if (err == -EIO)
 			err = dstb_run_locked(copier, leg, repair_leg) ?:
-			      dstb_run_read_only(copier, leg, copier->from);
+			      read_repaired(copier, leg);
 		if (err)
 			return err;
 	}
