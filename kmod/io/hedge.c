@@ -306,7 +306,9 @@ static bool passes(struct dstb_io *io)
 	if (!io->sums || dstb_read_passes(io))
 		return true;
 	io->status = BLK_STS_TRANSPORT;
-	if (dstb_page_is_confirmed(io->sums) && !dstb_page_is_busy(io->sums, io->address))
+	if (dstb_page_knows(io->sums, io->address, io->req.nr_sectors) &&
+	    !dstb_needs_confirmation(io->path->wi, io->sums, io->address) &&
+	    !dstb_page_is_busy(io->sums, io->address))
 		dstb_suspect_report(io->path->wi, io->address >> io->path->set->map.geo.shift);
 	return false;
 }

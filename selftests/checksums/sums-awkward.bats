@@ -69,3 +69,16 @@ no_room_for_repair() {
 	volume_is v suspect 0
 	equal repairs "$(all_repairs)" 0
 }
+
+hedged_read_mends() {
+	dstctl volume set v --param hedge=100000
+	data_place 300
+	harm_place byte
+	cold
+	sim $(((node + 1) % ${#disks[@]})) delay 5000 5000
+	right 2000 2001 2002 2003
+	right 300
+	retry 10 mended
+	equal repairs "$(all_repairs)" 1
+}
+@test "a hedged read mends a block whose sum was not cached" { each_kind hedged_read_mends pair 2+1; }
