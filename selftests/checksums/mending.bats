@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
 # A read, a scrub, a resync or a move that meets a wrong block takes the right one from elsewhere, and mends the disk.
-# shellcheck disable=SC2154 # the helpers set these variables
+# shellcheck disable=SC2034,SC2154 # the helpers share these variables
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery

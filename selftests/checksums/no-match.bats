@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
 # If no copy of a block matches its checksum, a read fails, until a write, a copy that matches or a person ends that.
-# shellcheck disable=SC2154 # the helpers set these variables
+# shellcheck disable=SC2034,SC2154 # the helpers share these variables
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
 # Checksums after a failover, and on shared volumes.
-# shellcheck disable=SC2154 # the helpers set these variables
+# shellcheck disable=SC2034,SC2154 # the helpers share these variables
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -61,18 +61,18 @@ busy_pair_fails_over() {
 	local primary=a standby=b
 	cluster
 	for time in 9 0.5 5; do
-		history_start "$(device $primary)" --size 8M --pause 100 --max 16384
+		history_start "$(device "$primary")" --size 8M --pause 100 --max 16384
 		sleep $time
-		power_off $primary
+		power_off "$primary"
 		wait "$history_pid" || :
-		becomes $standby primary
-		history_check "$(device $standby)"
-		boot $primary
+		becomes "$standby" primary
+		history_check "$(device "$standby")"
+		boot "$primary"
 		read -r primary standby <<< "$standby $primary"
 		ns=$primary in_sync v
 		all_well a b
 	done
-	on_device $primary
+	on_device "$primary"
 	scrubbed
 	equal repairs "$(all_repairs)" 0
 }

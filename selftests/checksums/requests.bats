@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
 # Checksums with each shape of a request.
-# shellcheck disable=SC2154 # the helpers set these variables
+# shellcheck disable=SC2034,SC2154 # the helpers share these variables
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
