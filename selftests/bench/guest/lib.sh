@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # SPDX-License-Identifier: GPL-2.0
 # Functions for the files in peers, to be sourced in the VM. A function that makes a device prints its path.
 
@@ -101,7 +101,7 @@ dst_volume() {
 	local name=$1 policy=$2
 	shift 2
 	modprobe dstblk
-	dstctl policy load "$policy" >&2 && dstctl volume create "$name" --policy "$policy" "$@" >&2 || return
+	dstctl policy load "$policy" >&2 && dstctl volume create "$name" --policy "$policy" "${settings[@]}" "$@" >&2 || return
 	dstctl volume show "$name" --json | jq -e '.written == .size' > /dev/null ||
 		dd if=/dev/zero of="/dev/dst/$name" bs=1M count="$(blockdev --getsize64 "/dev/dst/$name")B" oflag=direct conv=fsync status=none ||
 		return

@@ -4,13 +4,13 @@
 # The goal is the time that two of the large requests take on the link.
 # systems: dst nvme
 wire 200 1
-disk b 16384 memory_backed=0
-single /dev/b
+blank 0
+single /dev/sim0
 timed "$dev" 10 read
 figure "a read alone" "$p50" us
-load --rw=write --bs=1M --iodepth=32 --offset=1G --time_based --runtime=3500ms &
+load --rw=write --zero_buffers --bs=1M --iodepth=32 --offset=1G --time_based --runtime=3500ms &
 sleep 0.5
-traffic b timed "$dev" 10 read pause=20
+traffic sim0 timed "$dev" 10 read pause=20
 wait $!
 figure "a read beside the stream, p99" "$p99" us '<=' 20000
 figure "the stream" "$seen" MB/s '>=' 100

@@ -4,22 +4,10 @@
 # command for zeroes, and needs 1 ms more for a flush. An NVMe disk moves 2000 MB/s, and its zeroes and flushes cost nothing more. In
 # pools, DST is the volume of the quick start, and md and DRBD lie on thin volumes. Both skip their first sync. Random writes have
 # 4 KiB. The goal is a share of the better one of md and DRBD.
-# systems: dst md drbd
-modprobe simdisk
-wire 200 10
-poll=1
+# systems: dst dst-off md drbd
+# shellcheck source=selftests/bench/guest/ssds.sh
+. /x/bench/guest/ssds.sh
 
-# ssds MODEL GIB [COMMAND]...: makes /dev/sim0 and /dev/sim1 anew. They store no zeroes, so all loads write zeroes.
-ssds() {
-	local commands=("add $(($2 << 21)) 1" "delay 100 100" "rate 2000") command n
-	[ "$1" != SATA ] || commands+=("rate 500" "zeroes 0" "flush 1000")
-	for n in 0 1; do
-		[ ! -b /dev/sim$n ] || echo "$n remove" > /sys/module/simdisk/parameters/command
-		for command in "${commands[@]}" "${@:3}"; do echo "$n $command" > /sys/module/simdisk/parameters/command; done
-	done
-}
-random() { load --rw=randwrite --bs=4k --zero_buffers --iodepth="$1" --randseed=$((++seed)) "${@:2}"; }
-random_for() { random "$1" --time_based --runtime="$2" "${@:3}"; }
 stream() { load --rw=write --bs=1M --zero_buffers --offset=50G --size=256M; }
 # row LABEL VALUE UNIT PERCENT
 row() { figure "$model, $1" "$2" "$3" '>=' "$4%"; }
@@ -83,7 +71,6 @@ large_pools() {
 	unpool
 }
 
-seed=0
 for model in SATA NVMe; do
 	in_pools
 	sparse_image

@@ -4,7 +4,7 @@
 # instructions: those of both ends, above the raw disk. The last figure is for a disk that takes 0.3 ms. The link takes no time,
 # and the same workers serve both ends, so depth 32 is the best case. For two machines, see `batches`.
 # counts instructions
-# systems: dst nvme
+# systems: dst dst-off nvme
 there=127.0.0.1
 echo 16 > /proc/sys/vm/nr_hugepages
 # cost DEVICE DEPTH: prints the nanoseconds, which are instructions, for each read

@@ -12,11 +12,11 @@ for kind in "10 1" "50 1" "10 10" "50 10"; do
 	read -r ms gbit <<< "$kind"
 	n=$((n + 1))
 	wire $((ms * 1000)) "$gbit"
-	disk b$n 16384 memory_backed=0
-	single /dev/b$n
+	blank $n
+	single /dev/sim$n
 	for way in write read; do
 		[ "$system $way" != "drbd read" ] || continue
-		fio --name=stream --filename="$dev" --direct=1 --ioengine=io_uring --thread --scramble_buffers=0 --rw=$way --bs=1M \
+		fio --name=stream --filename="$dev" --direct=1 --ioengine=io_uring --thread --zero_buffers --rw=$way --bs=1M \
 			--iodepth=96 --time_based --runtime=60 > /dev/null &
 		# Each byte costs CPU time here, so it stops as soon as the link is full. Otherwise TCP gets 130 round trips to gain speed.
 		for _ in {1..13}; do

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
-# DST, with default settings.
+# DST, with default settings. dst-off.sh adds ${settings[@]}.
 modprobe -a dstblk dm-zero
 dev=/dev/dst/v
 
@@ -9,7 +9,7 @@ exported() {
 	port=$((port + 1)) url=dst://$there:$port/e$port
 	far dstctl export add "e$port" "$1" --listen "dst://$there:$port" --allow any > /dev/null
 }
-create_unwritten() { dstctl volume create v --overwrite --policy "$@" > /dev/null; }
+create_unwritten() { dstctl volume create v --overwrite "${settings[@]}" --policy "$@" > /dev/null; }
 # The peers have no unwritten space, and only the situations first-hour and new-volume are about it.
 # If the disks are larger than the memory, $used names the ranges that are written, as FIRST:LENGTH in MiB.
 create() {
@@ -33,9 +33,12 @@ rebuild() {
 	# The first disk keeps its data while the volume is written.
 	mapfile -t lines < <(dmsetup table "${1##*/}")
 	table "${1##*/}" "${lines[0]}" "2048 $(($(blockdev --getsz "$1") - 2048)) zero"
+	# That data is not what was written, so it must have no checksums. The resync still reads and writes the table.
+	settings=(--checksums off)
 	create mirror "$1" "/dev/mapper/old$port"
 	table "${1##*/}" "${lines[@]}"
 	dstctl node suspend v 1 > /dev/null
+	dstctl volume set v --checksums on > /dev/null
 	exported "$2"
 	dstctl node replace v 1 "$url" --overwrite > /dev/null
 }
@@ -71,10 +74,15 @@ whole() {
 }
 is_written() { dstctl volume show v --json | jq -e '.written == .size' > /dev/null; }
 # Writing all of a large volume would take long here. Scattered writes let DST do that.
+# The table of terabytes does not fit into this machine. So such a volume gets its checksums only afterwards, and its summing pass
+# is paused. A write then causes the same requests for its page of the table as with a full one.
 make_written() {
+	local is_large=$(($(blockdev --getsize64 "$dev") >> 40 && ${#settings[@]} == 0))
+	((!is_large)) || dstctl volume set v --checksums off > /dev/null
 	load --rw=randwrite --bs=4k --zero_buffers --iodepth=32 --number_ios=7000
 	eventually is_written
 	poll=10 eventually is_clean
+	((!is_large)) || dstctl volume set v --resync pause --checksums on > /dev/null
 }
 down() {
 	dstctl volume stop v --force > /dev/null
@@ -117,7 +125,7 @@ pooled() {
 	on alpha dstctl pool create "$2" --listen 192.0.2.1 "${allow[@]}" > /dev/null
 	on beta dstctl pool create "$3" --listen "$there" "${allow[@]}" > /dev/null
 	on gamma dstctl pool create /dev/sim2 --listen 198.51.100.3 "${allow[@]}" > /dev/null
-	on alpha dstctl volume create v --size "$1G" --on alpha,beta --witness-on gamma --failover 15 > /dev/null
+	on alpha dstctl volume create v --size "$1G" --on alpha,beta --witness-on gamma --failover 15 "${settings[@]}" > /dev/null
 	dev=/dev/dst/v
 	sleep 10
 }
