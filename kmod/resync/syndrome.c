@@ -142,7 +142,7 @@ static int scrub_with(struct findings *f, u32 holders)
 	s = dstb_run_rows(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
 	s->prefer = holders;
 	s->repairs = true;
-	s->accepts = f->order && f->order->repair && f->order->accept;
+	s->accepts = f->order && f->order->accept;
 	dstb_for_each_row(s)
 		row->agreement = DSTB_SHARDS_COMPARED;
 	err = dstb_run_read_rows(copier) == -EAGAIN ? -EAGAIN : 0;

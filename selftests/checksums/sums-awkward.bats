@@ -82,3 +82,24 @@ hedged_read_mends() {
 	equal repairs "$(all_repairs)" 1
 }
 @test "a hedged read mends a block whose sum was not cached" { each_kind hedged_read_mends pair 2+1; }
+
+@test "a person can accept a row that has too few right shards" {
+	local other
+	made 2+1
+	data_place 300
+	harm_place byte
+	peek > "$BATS_TEST_TMPDIR/accepted"
+	harm 300 2
+	other=$node
+	unreadable 300
+	not dstctl volume scrub v --repair --wrong "$other" --accept-data-loss --wait
+	unreadable 300
+	not dstctl volume scrub v --accept-data-loss --wait
+	block 300 | cmp - "$BATS_TEST_TMPDIR/accepted"
+	dstctl volume scrub v --repair --wrong "$other" --accept-data-loss --wait
+	gets_healthy
+	cold
+	block 300 | cmp - "$BATS_TEST_TMPDIR/accepted"
+	scrubbed
+	protected 300
+}
