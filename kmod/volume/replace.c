@@ -102,6 +102,15 @@ static int give_up_node(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	return dstb_life_remove(node, errmsg);
 }
 
+static int check_no_loss(const struct dstb_node *node, const struct dstb_effect *effect,
+			 struct dstb_errmsg *errmsg)
+{
+	if (effect->accept_loss)
+		return 0;
+	dstb_member_verify(node);
+	return dstb_member_check_forget(node, true, errmsg);
+}
+
 static bool is_working_copy(const struct dstb_node *node)
 {
 	return (dstb_node_in_sync(node) || dstb_node_is_async_copy(node)) &&
@@ -158,16 +167,14 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 				  node->number);
 	if (dstb_node_check_not_last_holder(node, errmsg))
 		return -EBUSY;
-	if (!effect->accept_loss) {
-		dstb_member_verify(node);
-		err = dstb_member_check_forget(node, true, errmsg);
-		if (err)
-			return err;
-	}
+	err = check_no_loss(node, effect, errmsg);
+	if (err)
+		return err;
 	effect->to_copy = dstb_node_written(node);
 	if (effect->dry_run)
 		return 0;
-	err = give_up_node(node, errmsg);
+	/* Until it is given up, its resync may still meet a bad sector of the source. */
+	err = give_up_node(node, errmsg) ?: check_no_loss(node, effect, errmsg);
 	if (err)
 		return err;
 	guard(mutex)(&node->life->lock);
