@@ -14,6 +14,7 @@
 
 #define RESERVE		16	/* pages of each volume */
 #define MAX_LOOKS	256	/* for a page to reuse */
+#define MIN_HASH_BITS	12	/* a small volume may grow */
 #define MAX_HASH_BITS	16
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 
@@ -346,7 +347,7 @@ int dstb_cache_add_volume(struct dstb_sums *sums)
 	INIT_LIST_HEAD(&sums->reserve);
 	INIT_LIST_HEAD(&sums->changed);
 	INIT_LIST_HEAD(&sums->round);
-	sums->hash_bits = clamp(fls64(pages), 8, MAX_HASH_BITS);
+	sums->hash_bits = clamp(fls64(pages), MIN_HASH_BITS, MAX_HASH_BITS);
 	sums->buckets = kvcalloc(BIT(sums->hash_bits), sizeof(*sums->buckets), GFP_KERNEL);
 	if (!sums->buckets)
 		return -ENOMEM;

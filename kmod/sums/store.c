@@ -291,6 +291,8 @@ static bool is_any_stale(struct dstb_sums *sums)
 	for (i = 0; i < set->nr_data; i++)
 		if (set->nodes[i]->sums.is_stale)
 			return true;
+	if (sums->state.rescued)
+		dstb_nodes_kick_commit(set);
 	sums->state.rescued = false;
 	return false;
 }
