@@ -91,8 +91,8 @@ static int clear_sectors(struct context *ctx)
 		printf("%s: %s of lost sectors read as zeroes now\n", name,
 		       size_text(zeroing.bytes, size));
 	else
-		printf("%s: no sectors are listed as lost, so nothing was written. If reads fail, see 'dstctl status %s'\n",
-		       name, name);
+		printf("%s: no sectors are listed as lost, so nothing was written. %s\n", name,
+		       "If reads fail, see 'dstctl status'");
 	return 0;
 }
 
