@@ -250,8 +250,7 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
 	/* Sums that change later belong to writes, whose bits go to the new holders. */
-	for (i = 0; i < batch->nr && moves->members->wi->sums->on; i++)
-		dstb_sums_store_extents(moves->members->wi->sums, batch->switches[i].extent, 1);
+	dstb_sums_store_moves(moves->members->wi->sums);
 	each_move(moves, batch, lock_extent);
 	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
 		finish_copy(&batch->each[i], end);

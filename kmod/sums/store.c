@@ -264,6 +264,18 @@ bool dstb_sums_store_extents(struct dstb_sums *sums, u32 first, u32 nr)
 	return store_pages(sums, &pages, U32_MAX);
 }
 
+/* Likewise, for the extents of all moves. Only the caller begins and ends these. */
+void dstb_sums_store_moves(struct dstb_sums *sums)
+{
+	const struct dstb_sums_move *move;
+	LIST_HEAD(pages);
+
+	guard(mutex)(&sums->store_lock);
+	list_for_each_entry(move, &sums->moves, list)
+		dstb_cache_take_extent(sums, move->extent, &pages);
+	store_pages(sums, &pages, U32_MAX);
+}
+
 /* Returns true if all that had changed is stored. A freeze does not wait for the whole round. */
 static bool run_round(struct dstb_sums *sums)
 {

@@ -272,6 +272,7 @@ int dstb_sums_hand_on(struct dstb_sums *sums, u64 address, u32 nr_sectors);
 /* store.c */
 bool dstb_sums_store(struct dstb_sums *sums);
 bool dstb_sums_store_extents(struct dstb_sums *sums, u32 first, u32 nr);
+void dstb_sums_store_moves(struct dstb_sums *sums);
 void dstb_sums_work_fn(void *arg);
 struct dstb_sums_batch *dstb_sums_batch_alloc(void);
 
