@@ -219,8 +219,9 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 /* Drops the writes from before the previous call. Process context. */
 static inline void dstb_export_forget(struct dstb_export *exp)
 {
-	guard(spinlock)(&exp->forget_lock);
+	spin_lock(&exp->forget_lock);
 	dstb_recent_forget(exp->recent);
+	spin_unlock(&exp->forget_lock);
 }
 
 /* connection.c */

@@ -195,7 +195,7 @@ suspended_after() {
 	policies mirror
 	for name in a b; do disk $name 16 > /dev/null; done
 	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
-	mkfs.ext4 -q -b 1024 /dev/dst/v 2>&1 | grep -x ".*blocksize 1024 is less than device physical sectorsize 4096"
+	mkfs.ext4 -q -b 1024 /dev/dst/v 2>&1 | grep "1024 is less than device physical sectorsize 4096" > /dev/null
 	mounted /dev/dst/v "${file%/*}" -o data=journal
 	journaled() { printf '\xc0\x3b\x39\x98' | dd of="$file" conv=notrunc,fsync status=none; }
 	journaled

@@ -178,7 +178,7 @@ export real_size=1
 	unexport b
 	retry 20 state_is 1 outdated
 	put "$new" /dev/dst/v
-	fault region_ms 300
+	fault region_ms 1000
 	remote b /dev/b
 	retry 30 state_is 1 syncing
 	less() { [ "$(node_field v 1 dirty)" -le "$1" ]; }
@@ -191,14 +191,14 @@ export real_size=1
 	dstctl volume stop v --force
 	equal in-sync "$("$superdump" /dev/a | jq .super.nodes[1].in_sync)" false
 	again v "dst://$far/b" /dev/a
-	fault region_ms 300
+	fault region_ms 1000
 	retry 30 less $((4 << 20))
 	stop v
 	again v "dst://$far/b" /dev/a
 	got "$new" /dev/dst/v
 	in_sync v
 	# If each resync started from zero, it would copy at least 10 + 16 + 24 MiB. The saved progress may be some seconds old.
-	[ $(($(sectors_written /dev/b) - before)) -le $((47 * 2048)) ]
+	[ $(($(sectors_written /dev/b) - before)) -le $((44 * 2048)) ]
 	got "$new" /dev/dst/v
 	stopped_equal /dev/a /dev/b
 }
