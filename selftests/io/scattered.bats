@@ -189,7 +189,7 @@ heat() {
 }
 
 @test "the background zeroing waits at the dirty limit, and ends all the same" {
-	ssds 32
+	ssds 16
 	warning_allow 'the dirty limit is 5G'
 	run -0 dstctl volume set v --dirty-limit 1G
 	[[ $output == *"warning: the dirty limit is 5G, because"* ]]
