@@ -381,12 +381,17 @@ void dstb_commit_clean(struct dstb_members *members)
 	if (!dstb_write_intent_flush(wi, NULL))
 		return;
 	dstb_write_intent_clean_now(wi);
-	if (!summed || !bitmap_empty(wi->stale, wi->nr_regions) ||
-	    !bitmap_empty(wi->unclean, wi->nr_regions) ||
-	    dstb_journal_refusal(members->path->parity, WRITE))
+	if (dstb_journal_refusal(members->path->parity, WRITE))
 		return;
+	clean = summed && bitmap_empty(wi->stale, wi->nr_regions) &&
+		bitmap_empty(wi->unclean, wi->nr_regions);
 	spin_lock_irq(&members->set->lock);
-	clean = dstb_core_stop(members->set->core);
+	/* A single copy differs from no other. The next primary must only doubt its sums. */
+	if (!clean && wi->sums->on && dstb_map_most(&members->set->map) == 1) {
+		wi->sums->state.rescued = true;
+		clean = true;
+	}
+	clean = clean && dstb_core_stop(members->set->core);
 	spin_unlock_irq(&members->set->lock);
 	if (!clean)
 		return;
