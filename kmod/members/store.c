@@ -222,7 +222,8 @@ bool dstb_store_records(struct dstb_members *members)
 		dstb_fault_wait(&set->faults, &set->faults.commit_before_ms);
 	while (step != STEP_END) {
 		start_due(members, started);
-		wait_var_event(members, (step = next_step(set, started)) != STEP_WAIT);
+		dstb_wait_var(members, (step = next_step(set, started)) != STEP_WAIT, TASK_IDLE,
+			      MAX_SCHEDULE_TIMEOUT);
 	}
 	if (is_new)
 		dstb_fault_wait(&set->faults, &set->faults.commit_after_ms);
