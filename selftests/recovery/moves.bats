@@ -240,12 +240,12 @@ crash() {
 
 @test "figures: the map of 256 TiB with three copies takes at most 256 MiB of memory" {
 	policies mirror
-	available() { awk '$1 == "MemAvailable:" { print int($2 / 1024) }' /proc/meminfo; }
-	local before name
-	# These disks store nothing. Otherwise their maps would count, too.
-	for name in a b c; do disk $name $((257 << 20)) memory_backed=0 > /dev/null; done
+	# What the disks store is shared memory.
+	available() { awk '$1 == "MemAvailable:" || $1 == "Shmem:" { sum += $2 } END { print int(sum / 1024) }' /proc/meminfo; }
+	local before name disks=()
+	for name in a b c; do disks+=("$(loop_disk $name 257T)"); done
 	before=$(available)
-	volume v --policy mirror --overwrite --size 256T /dev/{a,b,c}
+	volume v --policy mirror --size 256T "${disks[@]}"
 	writes $((255 << 40))
 	echo "# 256 TiB with three copies: $((before - $(available))) MiB" >&3
 	[ $((before - $(available))) -le 256 ]
