@@ -364,9 +364,8 @@ void truth_watch(void)
 		in_sync_at[disk] = now();
 	for (e = 0; e < view.nr_extents; e++) {
 		settled_holders[e] = (settled_holders[e] | working) & view.places[e].holders;
-		/* With parity, bits may stay set while any extent has too few shards. */
-		if (!(view.places[e].holders & ~faults.sure) &&
-		    (!parity.data || view_has_copies(faults.sure, 1)))
+		/* A last holder that is away is not outdated, so no bitmap epoch begins. */
+		if (!(view.places[e].holders & ~faults.sure) && view_has_copies(faults.sure, 1))
 			fates[e].whole_at = now();
 		if (scanned_holders[e] == view.places[e].holders)
 			continue;
