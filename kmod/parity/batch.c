@@ -100,6 +100,15 @@ static int resolve_markers(struct dstb_rows *s, const struct part *part, u8 flag
 	return 0;
 }
 
+static void read_locked(struct dstb_rows *s)
+{
+	if (!dstb_rows_read(s))
+		return;
+	dstb_for_each_row(s)
+		if (dstb_row_error(s, row))
+			dstb_row_list_damage(s, row);
+}
+
 static int read_error(struct dstb_rows *s, const struct dstb_io *io)
 {
 	struct dstb_write_intent *wi = s->path->wi;
@@ -142,7 +151,7 @@ static void serve_reads(struct dstb_parity_worker *worker, struct list_head *bat
 				part.row->agreement = DSTB_SHARDS_COMPARED;
 		}
 	}
-	dstb_rows_read(s);
+	read_locked(s);
 	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
 		err = read_error(s, io);
 		if (!err)
@@ -181,7 +190,7 @@ static void read_rest(struct dstb_rows *s, struct list_head *batch)
 		row->want = dstb_data_shards(s->word.geo) & ~row->covered;
 		row->agreement = DSTB_SHARDS_COMPARED;
 	}
-	dstb_rows_read(s);
+	read_locked(s);
 }
 
 static int write_error(struct dstb_rows *s, const struct dstb_io *io, const s16 *refusals)

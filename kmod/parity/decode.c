@@ -6,6 +6,8 @@
  *
  * All functions need process context.
  */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
 #include "parity/rows.h"
 #include "regions/erasures.h"
 
@@ -83,6 +85,26 @@ void dstb_row_decode(struct dstb_rows *s, struct dstb_row *row)
 	row->agreement = compare(s, row);
 	if (row->agreement != DSTB_SHARDS_DIFFER)
 		row->valid = dstb_all_shards(word.geo);
+}
+
+/* Gives damaged shards an erasure if too few others are left (C21). No write can reach @row. */
+void dstb_row_list_damage(const struct dstb_rows *s, const struct dstb_row *row)
+{
+	struct dstb_write_intent *wi = s->path->wi;
+	const struct dstb_geometry *geo = s->word.geo;
+	struct dstb_holders h;
+	u32 shards;
+
+	if (!row->damaged || row->away || hweight16(row->valid) >= geo->data)
+		return;
+	dstb_holders_find(&h, wi, row->address);
+	shards = dstb_extent_shards(geo, &h.entry, row->damaged) & ~row->valid &
+		 ~dstb_erased_shards(wi, row->address);
+	if (!shards || !dstb_erasures_add(wi, row->address, shards))
+		return;
+	pr_err_ratelimited("volume %s: too few shards match their checksums in the row of sector %llu: reads of the others fail until they are written\n",
+			   wi->set->client.name, dstb_sector_of(geo, row->address));
+	dstb_nodes_kick_commit(wi->set);
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 #include "io/mend.h"
 #include "parity/rows.h"
+#include "regions/erasures.h"
 
 static_assert(DST_DISK_ROW == DST_DISK_SUM_BLOCK);
 
@@ -28,6 +29,10 @@ static void prefetch_sums(const struct dstb_rows *s, const struct dstb_row *firs
 static void note_worth(struct dstb_rows *s, struct dstb_row *row, const struct dstb_row_leg *leg,
 		       enum dstb_shard_worth worth)
 {
+	/* A write would have ended the erasure. */
+	if (worth == DSTB_SHARD_NEWER &&
+	    dstb_erased_shards(s->path->wi, row->address) & BIT(leg->shard))
+		worth = DSTB_SHARD_WRONG;
 	if (worth == DSTB_SHARD_WRONG && s->accepts)
 		worth = DSTB_SHARD_NEWER;
 	if (worth == DSTB_SHARD_RIGHT)

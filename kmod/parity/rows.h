@@ -222,6 +222,7 @@ void dstb_row_sum(const struct dstb_rows *s, const struct dstb_row *row, unsigne
 void dstb_row_settle(struct dstb_rows *s, struct dstb_row *row);
 u32 dstb_row_beyond_end(const struct dstb_rows *s, const struct dstb_row *row);
 void dstb_row_decode(struct dstb_rows *s, struct dstb_row *row);
+void dstb_row_list_damage(const struct dstb_rows *s, const struct dstb_row *row);
 void dstb_row_mark_lost(struct dstb_rows *s, struct dstb_row *row);
 u32 dstb_row_invent_data(struct dstb_rows *s, struct dstb_row *row);
 

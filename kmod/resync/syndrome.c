@@ -150,6 +150,8 @@ static int scrub_with(struct findings *f, u32 holders)
 		if (err)
 			break;
 		if (dstb_row_error(s, row) && row->agreement != DSTB_SHARDS_DIFFER) {
+			if (dstb_sync_is_valid(copier))
+				dstb_row_list_damage(s, row);
 			f->unreadable |= !dstb_erased_shards(copier->sync->wi, row->address);
 			forget_unsure(f, row);
 			continue;

@@ -21,7 +21,7 @@ costs_one_block() {
 	right 299 301
 	retry 10 not dstctl status v > /dev/null
 	status_says "sector 2400"
-	[[ $kind == ?+? ]] || problem sectors-lost
+	problem sectors-lost
 	both 300
 	right 300
 	[[ $kind == ?+? ]] || { retry 10 volume_is v lost 0 && all_right && scrubbed; }
@@ -79,7 +79,7 @@ outlasts_a_crash() {
 	unreadable 300
 	right 299 301
 }
-@test "a loss outlasts a crash while its region is marked" { each_kind outlasts_a_crash single pair; }
+@test "a loss outlasts a crash while its region is marked" { each_kind outlasts_a_crash single pair 2+1; }
 
 @test "a loss outlasts a power cut right after the read that has failed" {
 	made three
@@ -155,6 +155,20 @@ outlasts_a_crash() {
 	in_sync v
 	retry 120 right 256
 	retry 120 mended
+}
+
+@test "a scrub lists the blocks of a row with too few right shards, and volume clear turns them into zeroes" {
+	made 2+1
+	data_place 300
+	harm_place byte
+	harm 300 2
+	not dstctl volume scrub v --wait
+	equal lost "$(volume_field v lost_offset) $(volume_field v lost)" "$((300 * 4096)) 4096"
+	dstctl volume clear v --accept-data-loss --sectors
+	volume_is v lost 0
+	zeroes /dev/dst/v 1200k 4k
+	scrubbed
+	gets_healthy
 }
 
 accepts() {
