@@ -26,6 +26,7 @@ struct dst_export_spec {
 	uint32_t nr_listen;
 	struct dst_addr *listen[MAX_LISTEN];
 	bool tls;
+	bool cleartext;
 	uint32_t nr_rules;
 	struct dsti_rule rules[MAX_RULES];
 };
@@ -38,7 +39,7 @@ int dst_export_spec__new(struct dst_handle *handle, const char *name, const char
 	char *path;
 	int err;
 
-	err = dsti_opts(handle, opts, &known, sizeof(known));
+	err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_export_opts));
 	if (!err)
 		err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);
 	if (err)
@@ -65,6 +66,7 @@ int dst_export_spec__new(struct dst_handle *handle, const char *name, const char
 	spec->read_only = known.read_only;
 	spec->shared = known.shared;
 	spec->tls = known.tls;
+	spec->cleartext = known.cleartext;
 	spec->max_sessions = known.max_sessions;
 	*specp = spec;
 	return 0;
@@ -153,6 +155,8 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 		dsti_put_addr(nlh, size, DST_A_EXPORT_LISTEN, spec->listen[i]);
 	if (spec->tls)
 		mnl_attr_put(nlh, DST_A_EXPORT_TLS, 0, NULL);
+	if (spec->cleartext)
+		mnl_attr_put_u8(nlh, DST_A_EXPORT_CLEARTEXT, 1);
 	for (i = 0; i < spec->nr_rules; i++)
 		dsti_put_rule(nlh, &spec->rules[i]);
 	err = dsti_call(handle, nlh, NULL);
@@ -166,7 +170,7 @@ int dst_export__set(struct dst_handle *handle, const char *name,
 {
 	struct dst_export_spec spec = { .handle = handle };
 	struct dst_export_settings known;
-	int err = dsti_opts(handle, settings, &known, DSTI_KNOWN(dst_export_settings));
+	int err = dsti_opts(handle, settings, &known, sizeof(known));
 	struct nlmsghdr *nlh;
 	uint32_t i;
 
@@ -184,6 +188,8 @@ int dst_export__set(struct dst_handle *handle, const char *name,
 		dsti_put_rule(nlh, &spec.rules[i]);
 	if (known.tls || known.no_tls)
 		mnl_attr_put(nlh, known.tls ? DST_A_EXPORT_TLS : DST_A_EXPORT_NO_TLS, 0, NULL);
+	if (known.cleartext)
+		mnl_attr_put_u8(nlh, DST_A_EXPORT_CLEARTEXT, (uint8_t)(known.cleartext - DST_OFF));
 	if (known.force)
 		mnl_attr_put(nlh, DST_A_EXPORT_FORCE, 0, NULL);
 	return dsti_call(handle, nlh, NULL);

@@ -87,6 +87,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_TROUBLED, "troubled", NULL },
 	{ DST_A_NODE_CHECKSUM_REPAIRED, "checksum-repaired", NULL },
 	{ DST_A_NODE_CHECKSUMS_LACK, "checksums-lack", NULL },
+	{ DST_A_NODE_ENCRYPTION, "encryption", NULL },
 	{ 0 },
 };
 
@@ -247,6 +248,7 @@ static const struct dsti_attr_name session_names[] = {
 	{ DST_A_SESSION_PEER, "peer", NULL },
 	{ DST_A_SESSION_PEER_NAME, "peer-name", NULL },
 	{ DST_A_SESSION_RELEASE, "release", NULL },
+	{ DST_A_SESSION_ENCRYPTION, "encryption", NULL },
 	{ 0 },
 };
 
@@ -282,6 +284,7 @@ static const struct dsti_attr_name export_names[] = {
 	{ DST_A_EXPORT_PROVISIONING, "provisioning", NULL },
 	{ DST_A_EXPORT_EMPTY, "empty", NULL },
 	{ DST_A_EXPORT_NO_TLS, "no-tls", NULL },
+	{ DST_A_EXPORT_CLEARTEXT, "cleartext", NULL },
 	{ 0 },
 };
 
@@ -533,6 +536,31 @@ const char *dst_provisioning__name(uint32_t value)
 		return "thick";
 	case DST_PROVISIONING_THIN:
 		return "thin";
+	}
+	return "unknown";
+}
+
+const char *dst_encryption__name(uint32_t value)
+{
+	switch (value) {
+	case DST_ENCRYPTION_UNKNOWN:
+		return "unknown";
+	case DST_ENCRYPTION_LOCAL:
+		return "local";
+	case DST_ENCRYPTION_ON:
+		return "on";
+	case DST_ENCRYPTION_TLS:
+		return "tls";
+	case DST_ENCRYPTION_OFF:
+		return "off";
+	case DST_ENCRYPTION_NO_KEY:
+		return "no-key";
+	case DST_ENCRYPTION_OLD_PEER:
+		return "old-peer";
+	case DST_ENCRYPTION_UNAVAILABLE:
+		return "unavailable";
+	case DST_ENCRYPTION_MPTCP:
+		return "mptcp";
 	}
 	return "unknown";
 }
@@ -1329,6 +1357,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_CHECKSUMS_LACK:
 			info->checksums_lack = dsti_u64(attr);
 			break;
+		case DST_A_NODE_ENCRYPTION:
+			info->encryption = dsti_u32(attr);
+			break;
 		}
 	}
 }
@@ -1468,6 +1499,9 @@ void dsti_decode_export(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_EXPORT_PROVISIONING:
 			info->provisioning = dsti_u32(attr);
 			break;
+		case DST_A_EXPORT_CLEARTEXT:
+			info->cleartext = dsti_u8(attr);
+			break;
 		}
 	}
 }
@@ -1511,6 +1545,9 @@ void dsti_decode_session(struct dsti_pool *pool, struct dsti_attrs attrs, struct
 			break;
 		case DST_A_SESSION_RELEASE:
 			info->release = dsti_str(attr);
+			break;
+		case DST_A_SESSION_ENCRYPTION:
+			info->encryption = dsti_u32(attr);
 			break;
 		}
 	}

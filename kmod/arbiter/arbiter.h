@@ -24,7 +24,7 @@
 #endif
 
 #include "arbiter/config.h"
-#include "format/proof.h"
+#include "format/noise.h"
 #include "recovery/reservation.h"
 #include "recovery/silence.h"
 
@@ -155,10 +155,19 @@ struct dstb_login {
 	u8 state;			/* enum dstb_tconn_state; the target changes it */
 	struct dst_wire_auth auth;	/* all zero without AUTH */
 	struct dstb_proofs proofs;	/* after a CHALLENGE */
+	bool can_encrypt;		/* the target sets this */
+	struct dstb_noise noise;	/* from that CHALLENGE until ENCRYPT; else all zero */
+	u8 encrypt[DST_WIRE_NOISE];	/* the payload of ENCRYPT */
 	struct dst_wire_hello hello;
 	/* the target sets kick(). Only connection 0 queues it */
 	struct dstb_session_request req;
 };
+
+/* Returns true if the next message of a login must be ENCRYPT. Records follow right after it. */
+static inline bool dstb_login_awaits_encrypt(const struct dstb_login *login)
+{
+	return login->noise.messages;
+}
 
 /* For instances, epochs and session ids, where 0 means none. */
 static inline u64 dstb_target_random_id(void)
@@ -253,6 +262,8 @@ const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_m
 const char *dstb_login_message(struct dstb_login *login, const struct dstb_wire_msg *msg);
 u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
 		    struct dst_wire_challenge *challenge, char *text);
+struct dstb_wire_msg dstb_login_challenge(const struct dstb_login *login);
+const char *dstb_login_encrypt(struct dstb_login *login, struct dstb_record_keys *keys);
 u32 dstb_login_starttls(struct dstb_port *port, const struct dstb_login *login, char *text);
 u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct dstb_arbiter **arb,
 		      struct dstb_grant **grant, char *text);

@@ -69,17 +69,22 @@ struct dstb_grant *dstb_arbiter_find_denied(const struct dstb_arbiter *arb,
 	return NULL;
 }
 
-/* Replaces the allow-list, and ends the sessions that the new one does not allow. */
+/*
+ * Replaces the allow-list, and ends the sessions that the new one does not allow. No session is
+ * converted, so those end, too, for which encryption is turned on or off.
+ */
 void dstb_arbiter_set_access(struct dstb_arbiter *arb, const struct dstb_access *access)
 {
 	struct dstb_grant *grant;
 
 	arb->config.access = *access;
 	list_for_each_entry(grant, &arb->grants, list) {
-		if (is_allowed(grant, access))
-			grant->right = dstb_access_right(access, &grant->peer);
-		else
+		if (!is_allowed(grant, access))
 			dstb_grant_end(grant, DST_WIRE_ESESSION, "the allow-list has changed");
+		else if (!dstb_access_fits_mark(access, &grant->peer))
+			dstb_grant_end(grant, DST_WIRE_ESESSION, "encryption was turned on or off");
+		else
+			grant->right = dstb_access_right(access, &grant->peer);
 	}
 	/* A session request that waits is checked against the allow-list again. */
 	dstb_session_request_kick_all(arb);

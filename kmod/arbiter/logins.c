@@ -27,6 +27,7 @@
 			 DST_WIRE_HELLO_STANDBY)
 
 static const char not_listed[] = "the address is not in the allow-list of the export";
+static const char out_of_turn[] = "message out of turn in the handshake";
 
 static bool offers_tls(const struct dstb_access *access)
 {
@@ -99,7 +100,7 @@ bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bo
 }
 
 /**
- * dstb_login_header() - check that a message is in turn: STARTTLS, AUTH and HELLO, in this order
+ * dstb_login_header() - check that a message is in turn: STARTTLS, AUTH, ENCRYPT, HELLO
  * @login:	without a session
  * @msg:	its header, decoded
  * @payload:	gets the place for its dstb_wire_payload() bytes
@@ -111,9 +112,15 @@ const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_m
 			      void **payload)
 {
 	*payload = msg->op == DST_WIRE_AUTH ? (void *)&login->auth : &login->hello;
-	if (READ_ONCE(login->state) != DSTB_TCONN_HELLO ||
-	    (login->auth.secret_id && msg->op != DST_WIRE_HELLO))
-		return "message out of turn in the handshake";
+	/* The worker of the previous step has set the state last. */
+	if (smp_load_acquire(&login->state) != DSTB_TCONN_HELLO)
+		return out_of_turn;
+	if (dstb_login_awaits_encrypt(login)) {
+		*payload = login->encrypt;
+		return dstb_wire_check_encrypt(msg);
+	}
+	if (login->auth.secret_id && msg->op != DST_WIRE_HELLO)
+		return out_of_turn;
 	if (msg->op == DST_WIRE_STARTTLS)
 		return login->peer.tls ? "second STARTTLS" : NULL;
 	if (msg->op == DST_WIRE_AUTH)
@@ -126,14 +133,21 @@ const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_m
 /* Checks a whole message, like dstb_login_header(). A valid one sets the login's next state. */
 const char *dstb_login_message(struct dstb_login *login, const struct dstb_wire_msg *msg)
 {
-	bool tls = msg->op == DST_WIRE_STARTTLS, auth = msg->op == DST_WIRE_AUTH;
-	const char *why = tls ? dstb_wire_check_starttls(msg) :
-			  auth ? dstb_wire_check_auth(msg, &login->auth) :
-				 dstb_wire_check_hello(msg, &login->hello);
+	u8 next = DSTB_TCONN_ENCRYPT;
+	const char *why = NULL;
 
+	if (msg->op == DST_WIRE_STARTTLS) {
+		why = dstb_wire_check_starttls(msg);
+		next = DSTB_TCONN_STARTTLS;
+	} else if (msg->op == DST_WIRE_AUTH) {
+		why = dstb_wire_check_auth(msg, &login->auth);
+		next = DSTB_TCONN_AUTH;
+	} else if (msg->op == DST_WIRE_HELLO) {
+		why = dstb_wire_check_hello(msg, &login->hello);
+		next = DSTB_TCONN_DECIDING;
+	}
 	if (!why)
-		WRITE_ONCE(login->state, tls ? DSTB_TCONN_STARTTLS :
-					 auth ? DSTB_TCONN_AUTH : DSTB_TCONN_DECIDING);
+		WRITE_ONCE(login->state, next);
 	return why;
 }
 
@@ -220,7 +234,38 @@ static u32 check_auth(const struct dstb_login *login, const struct dstb_access *
 	     !dstb_access_allows_nat(access, &peer)))
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the connection is relayed. Only if your own NAT or proxy does that, append ',nat' to its entry in the allow-list");
+	/* Whoever has read the pre-shared key of TLS in a keyring could have forged an ETLS. */
+	if (login->peer.tls && !access->tls && dstb_nonce_get_mark(login->auth.nonce))
+		return dstb_refuse(text, DST_WIRE_EACCES, "the export has not asked for TLS");
 	return DST_WIRE_OK;
+}
+
+/* Only the settings decide, and both proofs cover the result. */
+static u32 choose_mark(const struct dstb_login *login, const struct dstb_access *access)
+{
+	u32 offer = dstb_nonce_get_mark(login->auth.nonce);
+
+	if (login->peer.tls)
+		return DST_WIRE_UNMARKED;
+	if (offer != DST_WIRE_MARK_ENCRYPT && offer != DST_WIRE_MARK_OFF)
+		return offer;
+	if (!login->can_encrypt)
+		return DST_WIRE_MARK_UNAVAILABLE;
+	return access->clear ? DST_WIRE_MARK_OFF : DST_WIRE_MARK_ENCRYPT;
+}
+
+static void make_challenge(struct dstb_login *login, const struct dstb_secret *secret,
+			   struct dst_wire_challenge *challenge)
+{
+	get_random_bytes(challenge->nonce, sizeof(challenge->nonce));
+	if (login->peer.mark)
+		dstb_nonce_mark(challenge->nonce, login->peer.mark);
+	dstb_proofs_compute(secret, &login->auth, challenge->nonce, &login->proofs);
+	memcpy(challenge->proof, login->proofs.target, DST_WIRE_SECRET);
+	if (login->peer.mark != DST_WIRE_MARK_ENCRYPT)
+		return;
+	dstb_exchange_begin(&login->noise, secret, &login->auth, challenge);
+	dstb_noise_write(&login->noise, challenge->noise, 0);
 }
 
 /**
@@ -235,7 +280,6 @@ static u32 check_auth(const struct dstb_login *login, const struct dstb_access *
 u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
 		    struct dst_wire_challenge *challenge, char *text)
 {
-	u64 nonce[] = { get_random_u64(), get_random_u64(), get_random_u64(), get_random_u64() };
 	struct dstb_secret secret;
 	struct dstb_arbiter *arb;
 	u32 status;
@@ -247,14 +291,34 @@ u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
 		dstb_port_deny(port, arb, &login->peer, text);
 	if (status)
 		return status;
-	dstb_proofs_compute(&secret, &login->auth, (u8 *)nonce, &login->proofs);
-	memzero_explicit(&secret, sizeof(secret));
 	/* Send no proof without TLS, so that an attacker can't downgrade the connection. */
-	if (arb->config.access.tls && !login->peer.tls)
-		return dstb_refuse(text, DST_WIRE_ETLS, "the export requires TLS");
-	memcpy(challenge->nonce, nonce, DST_WIRE_SECRET);
-	memcpy(challenge->proof, login->proofs.target, DST_WIRE_SECRET);
-	return DST_WIRE_OK;
+	if (arb->config.access.tls && !login->peer.tls) {
+		status = dstb_refuse(text, DST_WIRE_ETLS, "the export requires TLS");
+	} else {
+		login->peer.mark = (u8)choose_mark(login, &arb->config.access);
+		make_challenge(login, &secret, challenge);
+	}
+	memzero_explicit(&secret, sizeof(secret));
+	return status;
+}
+
+/* Returns the header for the CHALLENGE of dstb_login_auth(). */
+struct dstb_wire_msg dstb_login_challenge(const struct dstb_login *login)
+{
+	return (struct dstb_wire_msg) {
+		.op = DST_WIRE_CHALLENGE,
+		.length = DST_WIRE_SHORT_CHALLENGE +
+			  (login->peer.mark == DST_WIRE_MARK_ENCRYPT ? DST_WIRE_NOISE : 0),
+	};
+}
+
+/* Gets the @keys from an ENCRYPT. Returns NULL, or a description of the protocol error. */
+const char *dstb_login_encrypt(struct dstb_login *login, struct dstb_record_keys *keys)
+{
+	if (!dstb_noise_read(&login->noise, login->encrypt, 0))
+		return "ENCRYPT was changed on its way, or its sender lacks the key";
+	dstb_exchange_end(&login->noise, true, keys);
+	return NULL;
 }
 
 /* Gives the peer the name of its key. The secret may have been revoked while the HELLO waited. */
@@ -375,6 +439,9 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 		dstb_port_deny(port, *arb, &login->peer, text);
 	if (status)
 		return status;
+	if (!dstb_access_fits_mark(&(*arb)->config.access, &login->peer))
+		return dstb_refuse(text, DST_WIRE_ESESSION,
+				   "encryption was just turned on or off: try again");
 	if (h->hello_flags & DST_WIRE_HELLO_PROBE)
 		return dstb_session_request_probe(&login->req, *arb, h, text);
 	if (h->conn)

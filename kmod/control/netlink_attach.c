@@ -345,6 +345,7 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 				 atomic64_read(&ep->stats.digest_errors), 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(ep)) ?:
 	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, dstb_endpoint_release(ep)) ?:
+	       nla_put_u32(skb, DST_A_NODE_ENCRYPTION, dstb_endpoint_encryption(ep)) ?:
 	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(proxy->outages)) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(jiffies - att->since),
 				 0);
@@ -397,6 +398,7 @@ static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 	const struct dstb_volume_config *cfg = att->cfg;
 	u32 found = cfg->nr_nodes, release = 0, advice = DST_ADVICE_NONE, state, k;
 	const char *why = "its address is not known";
+	u32 encryption = DST_ENCRYPTION_UNKNOWN;
 	u16 notes = 0;
 
 	for (k = 0; k < cfg->nr_nodes && why; k++) {
@@ -404,6 +406,7 @@ static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 			continue;
 		found = k;
 		release = att->poller ? dstb_endpoint_release(att->poller->nodes[k].ep) : 0;
+		encryption = att->poller ? dstb_endpoint_encryption(att->poller->nodes[k].ep) : 0;
 		advice = att->poller ? READ_ONCE(att->poller->nodes[k].advice) : advice;
 		why = att->poller ? why_unusable(att, k) : "";
 		notes = att->poller ? dstb_poller_node_notes(att->poller, k) : 0;
@@ -417,6 +420,7 @@ static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found].at) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
 	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, release) ?:
+	       nla_put_u32(skb, DST_A_NODE_ENCRYPTION, encryption) ?:
 	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_WRITE_BEHIND) ?:
 	       nla_put_u32(skb, DST_A_NODE_ADVICE, advice) ?:
 	       put_flag(skb, DST_A_NODE_TROUBLED, notes & DST_WIRE_NOTE_TROUBLE) ?:

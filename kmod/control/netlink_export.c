@@ -90,6 +90,8 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 		access->nr_rules++;
 	}
 	access->tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
+	attr = info->attrs[DST_A_EXPORT_CLEARTEXT];
+	access->clear = attr && nla_get_u8(attr);
 	return 0;
 }
 
@@ -133,7 +135,8 @@ int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info)
 				 msg_of(info)) ?:
 	       parse_access(info, access) ?:
 	       dstb_export_set_access(genl_info_net(info), name, access,
-				      !info->attrs[DST_A_EXPORT_NO_TLS],
+				      (info->attrs[DST_A_EXPORT_NO_TLS] ? 0 : DSTB_KEEP_TLS) |
+				      (info->attrs[DST_A_EXPORT_CLEARTEXT] ? 0 : DSTB_KEEP_CLEAR),
 				      nla_get_flag(info->attrs[DST_A_EXPORT_FORCE]), msg_of(info));
 }
 
@@ -177,7 +180,8 @@ static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 			return -EMSGSIZE;
 		nla_nest_end(skb, nest);
 	}
-	return access->tls ? nla_put_flag(skb, DST_A_EXPORT_TLS) : 0;
+	return nla_put_u8(skb, DST_A_EXPORT_CLEARTEXT, access->clear) ?:
+	       access->tls ? nla_put_flag(skb, DST_A_EXPORT_TLS) : 0;
 }
 
 static int put_silence(struct sk_buff *skb, u32 ms)
@@ -275,6 +279,7 @@ static int put_session(struct sk_buff *skb, const struct dstb_tsession *sess)
 	    nla_put_u32(skb, DST_A_SESSION_IN_FLIGHT, in_flight) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER_NAME, grant->peer.name) ||
 	    dstb_netlink_put_release(skb, DST_A_SESSION_RELEASE, grant->release) ||
+	    nla_put_u32(skb, DST_A_SESSION_ENCRYPTION, dstb_peer_encryption(&grant->peer)) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER, sess->address))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);

@@ -51,7 +51,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CHECKSUMS_LACK + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ENCRYPTION + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -121,6 +121,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CHECKSUMS_LACK + 1] = {
 	[DST_A_NODE_TROUBLED] = { .type = NLA_FLAG, },
 	[DST_A_NODE_CHECKSUM_REPAIRED] = { .type = NLA_U64, },
 	[DST_A_NODE_CHECKSUMS_LACK] = { .type = NLA_U64, },
+	[DST_A_NODE_ENCRYPTION] = NLA_POLICY_MAX(NLA_U32, 8),
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -266,7 +267,7 @@ static const struct nla_policy dstb_node_get_nl_policy[DST_A_VOLUME_NAME + 1] = 
 };
 
 /* DST_CMD_EXPORT_ADD - do */
-static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_EMPTY + 1] = {
+static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_CLEARTEXT + 1] = {
 	[DST_A_EXPORT_NAME] = { .type = NLA_NUL_STRING, .len = 63, },
 	[DST_A_EXPORT_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_EXPORT_LISTEN] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -277,6 +278,7 @@ static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_EMPTY + 1]
 	[DST_A_EXPORT_ALLOW] = NLA_POLICY_NESTED(dstb_rule_nl_policy),
 	[DST_A_EXPORT_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
 	[DST_A_EXPORT_EMPTY] = { .type = NLA_FLAG, },
+	[DST_A_EXPORT_CLEARTEXT] = NLA_POLICY_MAX(NLA_U8, 1),
 };
 
 /* DST_CMD_EXPORT_REMOVE - do */
@@ -366,12 +368,13 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_CHECKSUMS 
 };
 
 /* DST_CMD_EXPORT_SET - do */
-static const struct nla_policy dstb_export_set_nl_policy[DST_A_EXPORT_NO_TLS + 1] = {
+static const struct nla_policy dstb_export_set_nl_policy[DST_A_EXPORT_CLEARTEXT + 1] = {
 	[DST_A_EXPORT_NAME] = { .type = NLA_NUL_STRING, .len = 63, },
 	[DST_A_EXPORT_ALLOW] = NLA_POLICY_NESTED(dstb_rule_nl_policy),
 	[DST_A_EXPORT_FORCE] = { .type = NLA_FLAG, },
 	[DST_A_EXPORT_TLS] = { .type = NLA_FLAG, },
 	[DST_A_EXPORT_NO_TLS] = { .type = NLA_FLAG, },
+	[DST_A_EXPORT_CLEARTEXT] = NLA_POLICY_MAX(NLA_U8, 1),
 };
 
 /* DST_CMD_VOLUME_CLEAR - do */
@@ -564,7 +567,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_export_add_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_export_add_nl_policy,
-		.maxattr	= DST_A_EXPORT_EMPTY,
+		.maxattr	= DST_A_EXPORT_CLEARTEXT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -682,7 +685,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_export_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_export_set_nl_policy,
-		.maxattr	= DST_A_EXPORT_NO_TLS,
+		.maxattr	= DST_A_EXPORT_CLEARTEXT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -14,7 +14,7 @@
 
 /* Common nested types */
 extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1];
-extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CHECKSUMS_LACK + 1];
+extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ENCRYPTION + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
 extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAT + 1];
 extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1];

@@ -528,6 +528,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 			      0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(node->ep)) ||
 	    dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, dstb_endpoint_release(node->ep)) ||
+	    nla_put_u32(skb, DST_A_NODE_ENCRYPTION, dstb_endpoint_encryption(node->ep)) ||
 	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node) ||
 	    put_sums(skb, node))
 		return -EMSGSIZE;

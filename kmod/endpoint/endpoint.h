@@ -564,6 +564,7 @@ int dstb_endpoint_reopen(struct dstb_endpoint *ep, enum dstb_open_mode mode,
 			 const struct dstb_needs *needs, struct dstb_errmsg *errmsg);
 bool dstb_endpoint_note_instance(struct dstb_endpoint *ep);
 u32 dstb_endpoint_connections(const struct dstb_endpoint *ep);
+u32 dstb_endpoint_encryption(const struct dstb_endpoint *ep);
 const char *dstb_location_name(const struct dstb_location *at, struct dstb_disk_name *name);
 bool dstb_endpoint_blame_network(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg);
 const char *dstb_location_export(const struct dstb_location *at);

@@ -75,7 +75,8 @@ int dstb_endpoints_probe(const struct dstb_endpoints *group, const struct dstb_l
 		.client = group->client, .addr = &to->addr, .export = to->export,
 		.role = DST_ROLE_READER, .probe = true,
 	};
-	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, errmsg);
+	u8 encryption;
+	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, &encryption, errmsg);
 
 	if (!IS_ERR(sock))
 		dstb_transport_release(sock);
@@ -395,3 +396,16 @@ const struct dstb_endpoint_ops dstb_endpoint_remote_ops = {
 	.is_backed_up = remote_is_backed_up,
 	.keeps_order = true,
 };
+
+/* Returns the enum dst_encryption of the link to any endpoint. Any context. */
+u32 dstb_endpoint_encryption(const struct dstb_endpoint *ep)
+{
+	const struct dstb_session *session;
+
+	if (!dstb_endpoint_is_remote(ep))
+		return DST_ENCRYPTION_LOCAL;
+	guard(rcu)();
+	session = rcu_dereference(ep->session);
+	return session && !READ_ONCE(session->broken) ? session->encryption :
+							DST_ENCRYPTION_UNKNOWN;
+}

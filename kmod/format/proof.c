@@ -5,32 +5,8 @@
  *
  * All functions work in any context. Each array of bytes has DST_WIRE_SECRET of them.
  */
+#include "format/primitives.h"
 #include "format/proof.h"
-
-#ifdef __KERNEL__
-#include <crypto/utils.h>
-
-#include "lib/compat.h"
-#else
-#include <nettle/hmac.h>
-#include <nettle/memops.h>
-#include <nettle/version.h>
-
-#define crypto_memneq(a, b, len)	(!memeql_sec(a, b, len))
-
-static void dstb_hmac(const u8 *secret, const void *data, size_t len, u8 *mac)
-{
-	struct hmac_sha256_ctx ctx;
-
-	hmac_sha256_set_key(&ctx, DST_WIRE_SECRET, secret);
-	hmac_sha256_update(&ctx, len, data);
-#if NETTLE_VERSION_MAJOR < 4
-	hmac_sha256_digest(&ctx, DST_WIRE_SECRET, mac);
-#else
-	hmac_sha256_digest(&ctx, mac);
-#endif
-}
-#endif
 
 /* Gives a secret its @bytes, and computes its id. */
 void dstb_secret_init(struct dstb_secret *secret, const u8 *bytes)

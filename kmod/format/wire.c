@@ -94,7 +94,7 @@ const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_ms
 	msg->length = le32_to_cpu(hdr->length);
 	msg->payload_crc = le32_to_cpu(hdr->payload_crc);
 	msg->epoch = le64_to_cpu(hdr->epoch);
-	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_FORGET)
+	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_ENCRYPT)
 		return "unknown opcode";
 	if (msg->flags & ~ALL_FLAGS)
 		return "unknown flag";
@@ -377,7 +377,15 @@ const char *dstb_wire_check_auth(const struct dstb_wire_msg *msg, const struct d
 const char *dstb_wire_check_challenge(const struct dstb_wire_msg *msg)
 {
 	return msg->op == DST_WIRE_CHALLENGE &&
-	       has_only_length(msg, sizeof(struct dst_wire_challenge)) ? NULL : "no CHALLENGE";
+	       (has_only_length(msg, sizeof(struct dst_wire_challenge)) ||
+		has_only_length(msg, DST_WIRE_SHORT_CHALLENGE)) ? NULL : "no CHALLENGE";
+}
+
+/* Like dstb_wire_check_challenge(), for the answer to a CHALLENGE with a message of Noise. */
+const char *dstb_wire_check_encrypt(const struct dstb_wire_msg *msg)
+{
+	return msg->op == DST_WIRE_ENCRYPT && has_only_length(msg, DST_WIRE_NOISE) ? NULL :
+										     "no ENCRYPT";
 }
 
 static bool is_pow2(u32 n)

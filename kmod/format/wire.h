@@ -49,6 +49,7 @@ enum dstb_tconn_state {
 	DSTB_TCONN_TLS,		/* tlshd has the socket; then HELLO again */
 	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
 	DSTB_TCONN_AUTH,	/* a worker handles AUTH; then HELLO again */
+	DSTB_TCONN_ENCRYPT,	/* likewise for ENCRYPT. Nothing is received meanwhile */
 	DSTB_TCONN_DECIDING,	/* a worker handles HELLO */
 	DSTB_TCONN_PARKED,	/* its request waits until other sessions have ended */
 	DSTB_TCONN_LIVE,
@@ -67,6 +68,7 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 				  const struct dst_wire_hello *hello);
 const char *dstb_wire_check_auth(const struct dstb_wire_msg *msg, const struct dst_wire_auth *auth);
 const char *dstb_wire_check_challenge(const struct dstb_wire_msg *msg);
+const char *dstb_wire_check_encrypt(const struct dstb_wire_msg *msg);
 const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 				    const struct dst_wire_welcome *w);
 
@@ -76,6 +78,7 @@ static inline u32 dstb_wire_payload(const struct dstb_wire_msg *msg)
 	switch (msg->op) {
 	case DST_WIRE_AUTH:
 	case DST_WIRE_CHALLENGE:
+	case DST_WIRE_ENCRYPT:
 	case DST_WIRE_HELLO:
 	case DST_WIRE_WELCOME:
 	case DST_WIRE_REJECT:

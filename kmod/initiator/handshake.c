@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The initiator's side of the handshake: connect, start TLS and prove the key if they are needed,
- * send HELLO, and receive WELCOME or REJECT. It runs in the task that opens the node.
+ * The initiator's side of the handshake: connect, start TLS if it is needed, prove the key and
+ * encrypt, send HELLO, and receive WELCOME or REJECT. It runs in the task that opens the node.
  *
  * DST_WIRE_HANDSHAKE_MS limits its time. With TLS, the limit applies separately before, during and
  * after the TLS handshake. A forced stop of the volume cancels the handshake.
@@ -14,7 +14,9 @@
 #include <net/sock.h>
 
 #include "initiator/initiator.h"
+#include "net/access.h"
 #include "net/keys.h"
+#include "net/records.h"
 #include "net/tlshd.h"
 #include "net/transport.h"
 #include "recovery/reservation.h"
@@ -35,6 +37,11 @@ struct auth_msg {
 	struct dst_wire_auth auth;
 } __packed __aligned(8);
 
+struct encrypt_msg {
+	struct dst_wire_hdr hdr;
+	u8 noise[DST_WIRE_NOISE];
+} __packed __aligned(8);
+
 /* A handshake in progress. */
 struct handshake {
 	const struct dstb_session_config *cfg;
@@ -45,6 +52,7 @@ struct handshake {
 	const struct dstb_secret *secret; /* its id is 0 without a key */
 	bool needs_tls;			/* the address or the target has asked for it */
 	struct dstb_tls tls;		/* unused without TLS */
+	u8 mark;			/* enum dst_wire_mark of the CHALLENGE */
 	bool tls_ended;			/* tlshd has reported a result */
 	bool answered;			/* the target has sent a header */
 	bool target_full;		/* the target may have too many handshakes in progress */
@@ -149,6 +157,9 @@ static int io_failed(const struct handshake *hs, int err)
 	if (hs->sock->file && hs->tls.method == DST_WIRE_TLS_X509 &&
 	    (err == -EIO || err == -EPIPE || err == -ECONNRESET || err == -EBADMSG))
 		return tls_failed(hs, -EKEYREJECTED);
+	if (err == -EBADMSG)
+		return dstb_error(hs->errmsg, -ECONNRESET,
+				  "%s: data was changed on its way through the network", hs->target);
 	if (err == -ETIMEDOUT)
 		return dstb_error(hs->errmsg, err, "%s: connected, but no answer for %u s",
 				  hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
@@ -269,6 +280,46 @@ static int auth_refused(struct handshake *hs, u32 status)
 	return status == DST_WIRE_ENOENT ? -ENOENT : -EACCES;
 }
 
+/* Only the address decides, never what TCP has negotiated. An ETLS does not change the offer. */
+static u32 offer_of(const struct dstb_addr *addr)
+{
+	if (addr->transport == DST_TRANSPORT_MPTCP)
+		return DST_WIRE_MARK_MPTCP;
+	if (addr->transport != DST_TRANSPORT_TCP)
+		return DST_WIRE_UNMARKED;
+	return dstb_records_are_available() ? DST_WIRE_MARK_ENCRYPT : DST_WIRE_MARK_UNAVAILABLE;
+}
+
+/* Answers the first message of Noise. HELLO follows at once, so this costs no round trip. */
+static noinline_for_stack int encrypt(struct handshake *hs, const struct dst_wire_auth *auth,
+				      struct dst_wire_challenge *challenge)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_ENCRYPT, .length = DST_WIRE_NOISE };
+	struct dstb_record_keys keys;
+	struct dstb_noise noise;
+	struct encrypt_msg m;
+	int err;
+
+	dstb_exchange_begin(&noise, hs->secret, auth, challenge);
+	if (!dstb_noise_read(&noise, challenge->noise, 0) ||
+	    !dstb_noise_write(&noise, m.noise, 0)) {
+		memzero_explicit(&noise, sizeof(noise));
+		return io_failed(hs, -EBADMSG);
+	}
+	dstb_wire_encode(&m.hdr, &msg);
+	err = transfer(hs, &m, sizeof(m), true);
+	dstb_exchange_end(&noise, false, &keys);
+	if (err) {
+		memzero_explicit(&keys, sizeof(keys));
+		return io_failed(hs, err);
+	}
+	err = dstb_records_start(hs->sock, &keys);
+	if (err == -ENOTCONN)
+		return io_failed(hs, -ECONNRESET);
+	return err ? dstb_error(hs->errmsg, -EACCES, "%s: this machine can't encrypt: %s",
+				hs->target, dstb_records_error(err)) : 0;
+}
+
 /* Lets the target prove the key, and only then puts the initiator's proof into the HELLO. */
 static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire_hello *hello)
 {
@@ -277,12 +328,15 @@ static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire
 		.auth.tls = cpu_to_le32(hs->needs_tls),
 	};
 	struct dstb_wire_msg msg = { .op = DST_WIRE_AUTH, .length = sizeof(m.auth) };
+	u32 offer = offer_of(hs->cfg->addr);
 	struct dst_wire_challenge challenge;
 	struct dstb_proofs proofs;
 	const char *why;
 	int err;
 
 	get_random_bytes(m.auth.nonce, sizeof(m.auth.nonce));
+	if (offer)
+		dstb_nonce_mark(m.auth.nonce, offer);
 	strscpy(m.auth.key, hs->cfg->addr->key);
 	strscpy(m.auth.export, hello->export);
 	dstb_transport_get_ends(hs->sock, false, &m.auth.ends);
@@ -293,7 +347,7 @@ static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire
 	why = dstb_wire_check_challenge(&msg);
 	if (why)
 		return protocol_error(hs, why);
-	err = transfer(hs, &challenge, sizeof(challenge), false);
+	err = transfer(hs, &challenge, msg.length, false);
 	if (err)
 		return io_failed(hs, err);
 	dstb_proofs_compute(hs->secret, &m.auth, challenge.nonce, &proofs);
@@ -302,7 +356,13 @@ static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire
 				  "%s: its proof of key %s is wrong. See which program listens there",
 				  hs->target, m.auth.key);
 	memcpy(hello->proof, proofs.initiator, sizeof(hello->proof));
-	return 0;
+	hs->mark = dstb_nonce_get_mark(challenge.nonce);
+	if (hs->mark != DST_WIRE_MARK_ENCRYPT)
+		return msg.length == DST_WIRE_SHORT_CHALLENGE ? 0 : io_failed(hs, -EBADMSG);
+	if (offer != DST_WIRE_MARK_ENCRYPT || hs->needs_tls)
+		return protocol_error(hs, "encrypts, although that was not offered");
+	return msg.length == sizeof(challenge) ? encrypt(hs, &m.auth, &challenge) :
+						 io_failed(hs, -EBADMSG);
 }
 
 static const char *connect_error(int err)
@@ -405,6 +465,16 @@ static int report_no_key(struct handshake *hs, const char *key)
 			   "%s: the key %s is not loaded on this machine", hs->target, key);
 }
 
+static enum dst_encryption encryption_of(const struct handshake *hs)
+{
+	struct dstb_peer target = {
+		.family = hs->cfg->addr->ss.ss_family, .tls = hs->needs_tls, .mark = hs->mark,
+	};
+
+	strscpy(target.name, hs->cfg->addr->key);
+	return dstb_peer_encryption(&target);
+}
+
 /**
  * dstb_handshake() - open one connection of a session
  * @cfg:	the volume that connects, and the export
@@ -412,13 +482,14 @@ static int report_no_key(struct handshake *hs, const char *key)
  * @nr_conns:	connections wanted
  * @session:	number of the session; 0 for the first connection
  * @welcome:	gets the target's WELCOME, validated
+ * @encryption:	gets the enum dst_encryption of the connection
  * @errmsg:	gets the error message
  *
  * Context: process; sleeps for some seconds at most.
  * Return: the connected socket, or an ERR_PTR.
  */
 struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
-			      u64 session, struct dst_wire_welcome *welcome,
+			      u64 session, struct dst_wire_welcome *welcome, u8 *encryption,
 			      struct dstb_errmsg *errmsg)
 {
 	struct hello_msg *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
@@ -440,5 +511,6 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 		err = attempt_until_room(&hs, hello, welcome);
 	}
 	memzero_explicit(&secret, sizeof(secret));
+	*encryption = encryption_of(&hs);
 	return err ? ERR_PTR(err) : hs.sock;
 }

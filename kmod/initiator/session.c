@@ -161,7 +161,7 @@ static void tick_fn(struct work_struct *work)
 		note_transfer(session, &queue->conn);
 		why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
 		if (!why && READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
-			why = "TLS needs new session keys";
+			why = "the encryption needs new keys";
 		if (!i && *session->key &&
 		    !dstb_key_find(session->config.client->net, session->key, session->secret_id,
 				   NULL))
@@ -237,6 +237,7 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 {
 	struct dst_wire_welcome w;
 	struct dstb_queue *queue;
+	u8 encryption;
 
 	queue = dstb_queue_create(session, index);
 	if (IS_ERR(queue)) {
@@ -246,10 +247,11 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 	session->queues[index] = queue;
 	if (!sock) {
 		sock = dstb_handshake(&session->config, index, session->nr_queues, session->id, &w,
-				      errmsg);
+				      &encryption, errmsg);
 		if (IS_ERR(sock))
 			return PTR_ERR(sock);
 		if (le64_to_cpu(w.epoch) != session->limits.epoch ||
+		    encryption != session->encryption ||
 		    granted_depth(session, &w) != session->limits.depth ||
 		    le32_to_cpu(w.features) != session->limits.features ||
 		    granted_window(&w) != session->window) {
@@ -351,7 +353,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	disable_work(&session->fail_work);
 
 	note_secret(session);
-	sock = dstb_handshake(cfg, 0, wanted, 0, &w, errmsg);
+	sock = dstb_handshake(cfg, 0, wanted, 0, &w, &session->encryption, errmsg);
 	if (IS_ERR(sock)) {
 		kfree(session);
 		return ERR_CAST(sock);

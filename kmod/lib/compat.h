@@ -6,6 +6,8 @@
 #ifndef _DSTB_COMPAT_H
 #define _DSTB_COMPAT_H
 
+#include <crypto/chacha20poly1305.h>
+#include <crypto/curve25519.h>
 #include <crypto/hmac.h>
 #include <crypto/sha2.h>
 #include <linux/bio.h>
@@ -116,6 +118,31 @@ static inline void dstb_hmac(const u8 *key, const void *data, size_t len, u8 *ma
 	}
 	memzero_explicit(block, sizeof(block));
 #endif
+}
+
+/* Distributions have the two libraries for WireGuard. A kernel without them sends in the clear. */
+#define DSTB_CAN_ENCRYPT	(IS_ENABLED(CONFIG_TLS) && \
+				 IS_REACHABLE(CONFIG_CRYPTO_LIB_CURVE25519) && \
+				 IS_REACHABLE(CONFIG_CRYPTO_LIB_CHACHA20POLY1305))
+
+/* X25519 (RFC 7748). A @point of NULL is the base point. Returns false if the result is zero. */
+static inline bool dstb_x25519(u8 *result, const u8 *secret, const u8 *point)
+{
+	return DSTB_CAN_ENCRYPT && (point ? curve25519(result, secret, point) :
+					    curve25519_generate_public(result, secret));
+}
+
+/*
+ * ChaCha20-Poly1305 (RFC 8439) in place, with the nonce 0, and a @hash of 32 bytes as associated
+ * data. The tag follows the @len bytes of @text. Returns false if it is wrong.
+ */
+static inline bool dstb_aead(bool seal, const u8 *key, const u8 *hash, u8 *text, size_t len)
+{
+	if (DSTB_CAN_ENCRYPT && seal)
+		chacha20poly1305_encrypt(text, text, len, hash, SHA256_DIGEST_SIZE, 0, key);
+	return DSTB_CAN_ENCRYPT &&
+	       (seal || chacha20poly1305_decrypt(text, text, len + CHACHA20POLY1305_AUTHTAG_SIZE,
+						 hash, SHA256_DIGEST_SIZE, 0, key));
 }
 
 /* Sets up a timer for relative times. hrtimer_setup() is new in 6.13. */

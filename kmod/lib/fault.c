@@ -18,6 +18,7 @@ bool dstb_fault_eager;
 bool dstb_fault_any_buffers;
 u8 dstb_fault_releases, dstb_fault_format;
 bool dstb_target_no_pages;
+bool dstb_fault_no_records;
 u64 dstb_rekey_bytes = DSTB_REKEY_BYTES;
 
 static DECLARE_WAIT_QUEUE_HEAD(delay_changed);
@@ -111,6 +112,7 @@ void dstb_fault_module_init(struct dentry *root)
 	debugfs_create_bool("any_buffers", 0600, root, &dstb_fault_any_buffers);
 	debugfs_create_u8("releases", 0600, root, &dstb_fault_releases);
 	debugfs_create_u8("format", 0600, root, &dstb_fault_format);
+	debugfs_create_bool("no_records", 0600, root, &dstb_fault_no_records);
 	debugfs_create_u64("rekey_bytes", 0600, root, &dstb_rekey_bytes);
 }
 

@@ -79,7 +79,10 @@ extern u8 dstb_fault_releases, dstb_fault_format;
 extern bool dstb_target_no_pages;
 #define dstb_fault_no_pages()	READ_ONCE(dstb_target_no_pages)
 
-/* A TLS connection is replaced after so many bytes. Tests lower this. */
+/* New connections behave as on a kernel that was built without TLS. */
+extern bool dstb_fault_no_records;
+
+/* An encrypted connection is replaced after so many bytes. Tests lower this. */
 extern u64 dstb_rekey_bytes;
 
 DECLARE_STATIC_KEY_FALSE(dstb_fault_used);
@@ -136,6 +139,7 @@ void dstb_fault_remove(struct dstb_faults *faults);
 #define dstb_fault_eager	false
 #define dstb_fault_any_buffers	false
 #define dstb_fault_no_pages()	false
+#define dstb_fault_no_records	false
 #define dstb_rekey_bytes	DSTB_REKEY_BYTES
 /* A macro, because an argument may be dstb_target_faults, which does not exist. */
 #define dstb_fault_wait(...)	do {} while (0)

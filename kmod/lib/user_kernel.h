@@ -41,7 +41,15 @@ static inline u64 rol64(u64 word, unsigned int shift)
 
 /* The program defines these two. The clock counts milliseconds, and never goes back. */
 unsigned long dstb_user_clock(void);
-u64 get_random_u64(void);
+void get_random_bytes(void *buf, size_t len);
+
+static inline u64 get_random_u64(void)
+{
+	u64 value;
+
+	get_random_bytes(&value, sizeof(value));
+	return value;
+}
 
 #define HZ			1000UL
 #define jiffies			dstb_user_clock()

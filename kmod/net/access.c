@@ -7,6 +7,7 @@
 #endif
 
 #include "net/access.h"
+#include "uapi/dst_wire.h"
 
 /**
  * dstb_peer_is_local() - check whether a peer connects without a network
@@ -17,6 +18,30 @@
 bool dstb_peer_is_local(const struct dstb_peer *peer)
 {
 	return peer->family == AF_UNSPEC || peer->family == AF_UNIX;
+}
+
+/* Returns how the link to a peer is protected. An initiator can describe its target so, too. */
+enum dst_encryption dstb_peer_encryption(const struct dstb_peer *peer)
+{
+	static const u8 marks[] = {
+		[DST_WIRE_UNMARKED] = DST_ENCRYPTION_OLD_PEER,
+		[DST_WIRE_MARK_ENCRYPT] = DST_ENCRYPTION_ON,
+		[DST_WIRE_MARK_OFF] = DST_ENCRYPTION_OFF,
+		[DST_WIRE_MARK_UNAVAILABLE] = DST_ENCRYPTION_UNAVAILABLE,
+		[DST_WIRE_MARK_MPTCP] = DST_ENCRYPTION_MPTCP,
+	};
+
+	if (peer->family != AF_INET && peer->family != AF_INET6)
+		return DST_ENCRYPTION_LOCAL;
+	if (peer->tls)
+		return DST_ENCRYPTION_TLS;
+	return peer->name[0] ? marks[peer->mark] : DST_ENCRYPTION_NO_KEY;
+}
+
+/* Returns false if encryption was turned on or off since the CHALLENGE of a connection. */
+bool dstb_access_fits_mark(const struct dstb_access *access, const struct dstb_peer *peer)
+{
+	return peer->mark != (access->clear ? DST_WIRE_MARK_ENCRYPT : DST_WIRE_MARK_OFF);
 }
 
 /**

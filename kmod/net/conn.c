@@ -26,6 +26,7 @@
 #include "lib/compat.h"
 #include "lib/message.h"
 #include "net/conn.h"
+#include "net/records.h"
 #include "net/transport.h"
 
 #define TX_BYTES	(1024 * 1024 + 4096)	/* of one sendmsg */
@@ -326,6 +327,11 @@ void dstb_conn_bye(struct dstb_conn *conn, struct dstb_msg *msg, const struct ds
 
 /* ---- receiving ---- */
 
+static bool rx_may_go(const struct dstb_conn *conn)
+{
+	return !conn->rx_paused && !conn->rx_held && !READ_ONCE(conn->broken);
+}
+
 static void rx_complete(struct dstb_conn *conn)
 {
 	conn->rx_have = 0;
@@ -372,13 +378,13 @@ static bool rx_filled(struct dstb_conn *conn, size_t bytes)
 		rx_complete(conn);
 	else if (!iov_iter_count(&conn->rx_iter) && conn->ops->fragment)
 		conn->ops->fragment(conn);
-	return true;
+	return !conn->rx_held;
 }
 
 static int rx_actor(read_descriptor_t *desc, struct sk_buff *skb, unsigned int off, size_t len)
 {
 	struct dstb_conn *conn = desc->arg.data;
-	bool go = !conn->rx_paused && !READ_ONCE(conn->broken);
+	bool go = rx_may_go(conn);
 	size_t done = 0;
 
 	while (done < len && go) {
@@ -411,8 +417,10 @@ static void rx_tls_done(struct dstb_conn *conn, int ret)
 	const struct tcp_sock *tp = tcp_sk(conn->sock->sk);
 
 	WRITE_ONCE(conn->tls_bytes, max(tp->bytes_sent, tp->bytes_received));
-	if (ret < 0 && ret != -EAGAIN)
-		dstb_conn_fail(conn, "TLS connection lost (%s)", dstb_strerror(ret));
+	if (ret == -EBADMSG || ret == -EMSGSIZE || ret == -EINVAL)
+		dstb_conn_fail(conn, "data was changed on its way through the network");
+	else if (ret < 0 && ret != -EAGAIN)
+		dstb_conn_fail(conn, "connection lost (%s)", dstb_strerror(ret));
 }
 
 /* Receives under the socket lock. Returns true if the budget ran out, so data may be left. */
@@ -421,7 +429,7 @@ static bool rx_read_sock(struct dstb_conn *conn)
 	read_descriptor_t desc = { .arg.data = conn, .count = RX_BUDGET };
 	int ret;
 
-	if (READ_ONCE(conn->broken) || conn->rx_paused)
+	if (!rx_may_go(conn))
 		return false;
 	WRITE_ONCE(conn->rx_stamp, jiffies);
 	ret = conn->sock->ops->read_sock(conn->sock->sk, &desc, rx_actor);
@@ -429,7 +437,7 @@ static bool rx_read_sock(struct dstb_conn *conn)
 		rx_tls_done(conn, ret);
 	if (conn->ops->received)
 		conn->ops->received(conn);
-	return !desc.count && !conn->rx_paused && !READ_ONCE(conn->broken);
+	return !desc.count && rx_may_go(conn);
 }
 
 static bool rx_recvmsg(struct dstb_conn *conn)
@@ -437,7 +445,7 @@ static bool rx_recvmsg(struct dstb_conn *conn)
 	size_t budget = RX_BUDGET;
 	bool go = true;
 
-	while (go && budget && !READ_ONCE(conn->broken) && !conn->rx_paused) {
+	while (go && budget && rx_may_go(conn)) {
 		struct msghdr msg = { .msg_flags = MSG_DONTWAIT | MSG_NOSIGNAL };
 		struct kvec vec;
 		int ret;
@@ -621,10 +629,11 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 
 	conn->sock = sock;
 	conn->rx_stamp = jiffies;
+	conn->rx_held = false;
 	conn->may_lend = !conn->ops->never_lend && dstb_transport_may_lend(sock);
 	if (sk->sk_protocol != IPPROTO_TCP || !sock->ops->read_sock)
 		conn->rx_mode = DSTB_RX_RECVMSG;
-	else if (inet_csk_has_ulp(sk) && sock->file)
+	else if (dstb_has_records(sock))
 		conn->rx_mode = DSTB_RX_TLS;
 	else
 		conn->rx_mode = DSTB_RX_READ_SOCK;
@@ -662,7 +671,7 @@ static void restore_callbacks(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_stop() - detach from the socket until the next dstb_conn_start(), so tlshd can use it
+ * dstb_conn_stop() - detach from the socket until the next dstb_conn_start(), to encrypt it
  * @conn:	the connection; nothing is being sent
  *
  * Context: process, may sleep; not from the connection's own work.

@@ -116,9 +116,10 @@ struct dstb_conn {
 	struct iov_iter rx_iter;	/* the destination of these bytes */
 	struct bio_vec rx_vec;		/* the owner may use it for rx_iter */
 	struct kvec rx_hello;		/* likewise, for a kernel buffer */
+	bool rx_held;			/* set by ops->message: until dstb_conn_start() */
 	bool rx_paused;			/* ops->header has not accepted rx_msg yet */
 
-	u64 tls_bytes;			/* with TLS: bytes sent or received, whichever is more */
+	u64 tls_bytes;			/* with records: bytes sent or received, whichever is more */
 	struct wait_queue_entry tx_wait; /* for MPTCP, which calls no write_space in Linux 6.12 */
 	void (*saved_data_ready)(struct sock *sk);
 	void (*saved_write_space)(struct sock *sk);

@@ -26,6 +26,7 @@
 #include "lib/name.h"
 #include "lib/client.h"
 #include "net/access.h"
+#include "net/records.h"
 #include "net/transport.h"
 #include "uapi/dst_netlink.h"
 #include "uapi/dst_wire.h"
@@ -338,7 +339,7 @@ bool dstb_transport_may_lend(const struct socket *sock)
 {
 	/* TLS reads the pages while it encrypts, so it gains nothing from keeping them. */
 	return sock->sk->sk_family != AF_UNIX && sock->sk->sk_protocol != IPPROTO_MPTCP &&
-	       !sock->file;
+	       !dstb_has_records(sock);
 }
 
 /**

@@ -20,11 +20,13 @@
 #include <linux/ratelimit.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
+#include <net/sock.h>
 
 #include "lib/compat.h"
 #include "lib/fault.h"
 #include "lib/work.h"
 #include "net/keys.h"
+#include "net/records.h"
 #include "net/transport.h"
 #include "target/target.h"
 
@@ -53,6 +55,7 @@ static void handshake_message(struct dstb_tconn *tc, const struct dstb_wire_msg 
 {
 	const char *why = dstb_login_message(&tc->login, msg);
 
+	tc->conn.rx_held = msg->op == DST_WIRE_ENCRYPT;
 	if (why)
 		dstb_conn_violation(&tc->conn, why);
 	else
@@ -99,6 +102,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 	switch (msg->op) {
 	case DST_WIRE_STARTTLS:
 	case DST_WIRE_AUTH:
+	case DST_WIRE_ENCRYPT:
 	case DST_WIRE_HELLO:
 		handshake_message(tc, msg);
 		return;
@@ -216,7 +220,7 @@ static void tick_fn(struct work_struct *work)
 static void answer_auth(struct dstb_tconn *tc)
 {
 	struct dstb_tctl *ctl = tc->ctl;
-	struct dstb_wire_msg msg = { .op = DST_WIRE_CHALLENGE, .length = sizeof(ctl->challenge) };
+	struct dstb_wire_msg msg;
 	u32 status;
 
 	guard(mutex)(&dstb_target_lock);
@@ -226,6 +230,7 @@ static void answer_auth(struct dstb_tconn *tc)
 		dstb_tconn_answer(tc, status);
 		return;
 	}
+	msg = dstb_login_challenge(&tc->login);
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_queue(&tc->conn, &tc->challenge, &msg);
 	dstb_conn_send(&tc->conn);
@@ -251,6 +256,9 @@ static void hello_work_fn(struct work_struct *work)
 	case DSTB_TCONN_AUTH:
 		answer_auth(tc);
 		break;
+	case DSTB_TCONN_ENCRYPT:
+		dstb_target_encrypt(tc);
+		break;
 	default:
 		dstb_tsession_hello(tc);
 	}
@@ -269,7 +277,7 @@ static void tconn_free(struct dstb_tconn *tc)
 {
 	dstb_conn_exit(&tc->conn);
 	free_page((unsigned long)tc->ctl);
-	kfree(tc);
+	kfree_sensitive(tc);
 }
 
 static void count_rejected(struct dstb_tconn *tc)
@@ -358,6 +366,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	tc->login.peer = peer;
 	dstb_transport_get_ends(sock, true, &tc->login.ends);
 	tc->login.unlisted = unlisted;
+	tc->login.can_encrypt = dstb_records_are_available() && sk_is_inet(sock->sk);
 	INIT_WORK(&tc->hello_work, hello_work_fn);
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);

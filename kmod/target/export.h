@@ -33,8 +33,11 @@ u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 
 /* export_access.c */
+#define DSTB_KEEP_TLS	BIT(0)
+#define DSTB_KEEP_CLEAR	BIT(1)
+
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
-			   bool keep_tls, bool force, struct dstb_errmsg *errmsg);
+			   u32 keep, bool force, struct dstb_errmsg *errmsg);
 
 /**
  * struct dstb_forward - a shared volume that takes the requests of its standbys through an export

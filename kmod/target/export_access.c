@@ -10,7 +10,7 @@
  * @net:	network namespace
  * @name:	name of the export
  * @access:	at least one rule
- * @keep_tls:	an export that requires TLS goes on doing so
+ * @keep:	the settings of @access that stay as they are, DSTB_KEEP_*
  * @force:	end the sessions that the new list does not allow
  * @errmsg:	gets the error message
  *
@@ -20,7 +20,7 @@
  * Return: 0, -ENOENT, -EINVAL, or -EBUSY without @force. After an error nothing has changed.
  */
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
-			   bool keep_tls, bool force, struct dstb_errmsg *errmsg)
+			   u32 keep, bool force, struct dstb_errmsg *errmsg)
 {
 	struct dstb_grant *denied;
 	struct dstb_export *exp;
@@ -32,8 +32,10 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
 	exp = dstb_export_require(net, name, errmsg);
 	if (!exp)
 		return -ENOENT;
-	tls = access->tls || (keep_tls && exp->arb.config.access.tls);
+	tls = access->tls || (keep & DSTB_KEEP_TLS && exp->arb.config.access.tls);
 	access->tls = tls;
+	if (keep & DSTB_KEEP_CLEAR)
+		access->clear = exp->arb.config.access.clear;
 	why = dstb_access_check(access);
 	for (i = 0; !why && i < exp->arb.config.nr_listen; i++)
 		why = dstb_check_listen(&exp->arb.config.listen[i], access, &open);

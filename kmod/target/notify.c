@@ -9,7 +9,7 @@
 /* Begins a step of the handshake, and restarts the timeout. */
 void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state)
 {
-	WRITE_ONCE(tc->login.state, state);
+	smp_store_release(&tc->login.state, state); /* pairs with dstb_login_header() */
 	mod_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 }
 

@@ -273,8 +273,9 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why);
 void dstb_tsession_hello(struct dstb_tconn *tc);
 void dstb_tsession_leave(struct dstb_tconn *tc);
 
-/* starttls.c */
+/* encryption.c */
 void dstb_target_begin_tls(struct dstb_tconn *tc);
 void dstb_target_end_tls(struct dstb_tconn *tc);
+void dstb_target_encrypt(struct dstb_tconn *tc);
 
 #endif /* _DSTB_TARGET_H */

@@ -97,6 +97,31 @@ enum dst_provisioning {
 	DST_PROVISIONING_THIN,
 };
 
+/**
+ * enum dst_encryption - How a link is protected. From "off" on, its data is in
+ *   the clear.
+ * @DST_ENCRYPTION_UNKNOWN: there is no link now
+ * @DST_ENCRYPTION_LOCAL: it uses no network
+ * @DST_ENCRYPTION_ON: it is encrypted, with keys from DST's own handshake
+ * @DST_ENCRYPTION_TLS: it is encrypted, after a handshake of TLS
+ * @DST_ENCRYPTION_OFF: the operator has turned encryption off
+ * @DST_ENCRYPTION_NO_KEY: the link has no key
+ * @DST_ENCRYPTION_OLD_PEER: the other machine has DST 1.0
+ * @DST_ENCRYPTION_UNAVAILABLE: one of the kernels was built without encryption
+ * @DST_ENCRYPTION_MPTCP: Multipath TCP can't be encrypted
+ */
+enum dst_encryption {
+	DST_ENCRYPTION_UNKNOWN,
+	DST_ENCRYPTION_LOCAL,
+	DST_ENCRYPTION_ON,
+	DST_ENCRYPTION_TLS,
+	DST_ENCRYPTION_OFF,
+	DST_ENCRYPTION_NO_KEY,
+	DST_ENCRYPTION_OLD_PEER,
+	DST_ENCRYPTION_UNAVAILABLE,
+	DST_ENCRYPTION_MPTCP,
+};
+
 /*
  * What an initiator may do with an export.
  */
@@ -330,6 +355,7 @@ enum {
 	DST_A_NODE_TROUBLED,
 	DST_A_NODE_CHECKSUM_REPAIRED,
 	DST_A_NODE_CHECKSUMS_LACK,
+	DST_A_NODE_ENCRYPTION,
 
 	__DST_A_NODE_MAX,
 	DST_A_NODE_MAX = (__DST_A_NODE_MAX - 1)
@@ -507,6 +533,7 @@ enum {
 	DST_A_EXPORT_PROVISIONING,
 	DST_A_EXPORT_EMPTY,
 	DST_A_EXPORT_NO_TLS,
+	DST_A_EXPORT_CLEARTEXT,
 
 	__DST_A_EXPORT_MAX,
 	DST_A_EXPORT_MAX = (__DST_A_EXPORT_MAX - 1)
@@ -522,6 +549,7 @@ enum {
 	DST_A_SESSION_PEER,
 	DST_A_SESSION_PEER_NAME,
 	DST_A_SESSION_RELEASE,
+	DST_A_SESSION_ENCRYPTION,
 
 	__DST_A_SESSION_MAX,
 	DST_A_SESSION_MAX = (__DST_A_SESSION_MAX - 1)

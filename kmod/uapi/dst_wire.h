@@ -23,6 +23,7 @@
 #define DST_WIRE_NAME		64		/* of an export, with the terminating zero */
 #define DST_WIRE_KEY_NAME	32		/* of a key, likewise */
 #define DST_WIRE_SECRET		32		/* bytes of a secret, a nonce and a proof */
+#define DST_WIRE_TAG		16		/* bytes that authenticate a message of Noise */
 #define DST_WIRE_TEXT		200		/* of a REJECT, no terminating zero needed */
 /* timeout from accept to HELLO, and from connect to WELCOME */
 #define DST_WIRE_HANDSHAKE_MS	5000
@@ -64,6 +65,20 @@ enum dst_wire_op {
 	DST_WIRE_CHALLENGE = 14, /* payload: struct dst_wire_challenge; or REJECT */
 	/* with DST_WIRE_FEAT_RECENT: drop the writes from before the previous FORGET */
 	DST_WIRE_FORGET = 15,
+	/* payload: the second message of Noise. HELLO and all later messages are in TLS records */
+	DST_WIRE_ENCRYPT = 16,
+};
+
+/* A marked nonce ends with these seven bytes, and then an enum dst_wire_mark. */
+#define DST_WIRE_MARK		"DSTmark"
+
+/* enum dst_wire_mark - what an initiator offers, and what a target decides */
+enum dst_wire_mark {
+	DST_WIRE_UNMARKED = 0,		/* never sent: the nonce is all random */
+	DST_WIRE_MARK_ENCRYPT = 1,
+	DST_WIRE_MARK_OFF = 2,		/* the operator has turned encryption off */
+	DST_WIRE_MARK_UNAVAILABLE = 3,	/* a kernel was built without it */
+	DST_WIRE_MARK_MPTCP = 4,	/* the address has Multipath TCP */
 };
 
 /* enum dst_wire_tls - the method of authentication */
@@ -196,7 +211,7 @@ struct dst_wire_ends {
 
 /**
  * struct dst_wire_auth - the initiator asks the target to prove a key. Both proofs cover all of it
- * @nonce:	random, and new for each connection
+ * @nonce:	random, and new for each connection. It may have a mark
  * @key:	name of the key
  * @export:	name of the export
  * @ends:	as the initiator sees them
@@ -214,14 +229,19 @@ struct dst_wire_auth {
 	__le32 reserved;
 } __attribute__((packed, aligned(8)));
 
+#define DST_WIRE_NOISE		(DST_WIRE_SECRET + DST_WIRE_TAG)	/* bytes of its messages */
+#define DST_WIRE_SHORT_CHALLENGE (2 * DST_WIRE_SECRET)		/* bytes without one */
+
 /**
  * struct dst_wire_challenge - the target's answer to AUTH
- * @nonce:	random, and new for each connection
+ * @nonce:	random, and new for each connection. It has a mark only if that of AUTH has one
  * @proof:	that the target has the secret
+ * @noise:	the first message of Noise. It is sent only with DST_WIRE_MARK_ENCRYPT
  */
 struct dst_wire_challenge {
 	__u8 nonce[DST_WIRE_SECRET];
 	__u8 proof[DST_WIRE_SECRET];
+	__u8 noise[DST_WIRE_NOISE];
 } __attribute__((packed, aligned(8)));
 
 /* enum dst_wire_role - the access that an initiator requests */

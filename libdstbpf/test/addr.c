@@ -252,7 +252,7 @@ static void check_padding(void)
 	ENDS_WITH(dst_node_remove_opts, reserved, sizeof(size_t) - 2);
 	ENDS_WITH(dst_volume_resize_opts, reserved, 5);
 	ENDS_WITH(dst_volume_rebalance_opts, reserved, sizeof(size_t) - 2);
-	ENDS_WITH(dst_export_opts, max_sessions, sizeof(uint32_t));
+	ENDS_WITH(dst_export_settings, cleartext, sizeof(uint8_t));
 }
 
 struct newer_opts {

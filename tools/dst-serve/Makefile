@@ -16,7 +16,7 @@ CFLAGS ?= -O2 -g
 has = $(shell pkg-config --exists $(1) && echo 1)
 NBD ?= $(call has,libnbd)
 SYSTEMD ?= $(call has,libsystemd)
-oldest := gnutls:3.6.5 nettle:3.3 jansson:2.11 $(if $(filter 1,$(NBD)),libnbd:1.4) $(if $(filter 1,$(SYSTEMD)),libsystemd:209)
+oldest := gnutls:3.6.5 nettle:3.3 hogweed:3.3 jansson:2.11 $(if $(filter 1,$(NBD)),libnbd:1.4) $(if $(filter 1,$(SYSTEMD)),libsystemd:209)
 libraries := $(foreach library,$(oldest),$(firstword $(subst :, ,$(library))))
 top := ../..
 
@@ -32,7 +32,7 @@ ifneq ($(findstring -fanalyzer,$(CC)),)
 endif
 
 # The module's own codec and rules, and the library's parsers.
-shared := $(addprefix kmod/,format/proof.c format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
+shared := $(addprefix kmod/,format/noise.c format/proof.c format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
 	$(patsubst $(top)/%,%,$(wildcard $(top)/kmod/arbiter/*.c)) $(addprefix libdstbpf/,addr.c rule.c error.c port_owner.c) tools/common/key_file.c \
 	$(addprefix tools/common/,advice.c text.c text_file.c)
 objects := $(patsubst %.c,build/%.o,$(sort $(addprefix tools/dst-serve/,$(wildcard *.c)) $(shared)))

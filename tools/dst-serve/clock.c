@@ -18,11 +18,8 @@ unsigned long dstb_user_clock(void)
 }
 
 /* No fallback: if an export's instance id repeated, initiators would not notice lost writes. */
-u64 get_random_u64(void)
+void get_random_bytes(void *buf, size_t len)
 {
-	u64 value;
-
-	if (getentropy(&value, sizeof(value)))
+	if (getentropy(buf, len))
 		abort();
-	return value;
 }

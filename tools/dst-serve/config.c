@@ -113,7 +113,7 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 		NEEDED_TEXT_KEY("name"), NEEDED_TEXT_KEY("device"),
 		ARRAY_KEY("listen", JSON_STRING), ARRAY_KEY("allow", JSON_STRING), FLAG_KEY("tls"),
 		FLAG_KEY("read_only"), FLAG_KEY("shared"), NUMBER_KEY("max_sessions"),
-		TEXT_KEY("create"), TEXT_KEY("nbd"), { 0 },
+		TEXT_KEY("create"), TEXT_KEY("nbd"), FLAG_KEY("cleartext"), { 0 },
 	};
 	const char *name, *device, *create = NULL, *nbd = "", *why = check_keys(json, keys);
 	int tls = 0, read_only = 0, shared = 0, sessions = DSTB_DEFAULT_SESSIONS;
@@ -122,7 +122,8 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 
 	if (why)
 		return fail(error, "%s. An export needs name, device and listen. It may have %s",
-			    why, "allow, tls, read_only, shared, max_sessions, create and nbd");
+			    why,
+			    "allow, tls, cleartext, read_only, shared, max_sessions, create and nbd");
 	json_unpack(json, "{s:s,s:s,s?o,s?o,s?b,s?b,s?b,s?i,s?s,s?s}", "name", &name, "device",
 		    &device, "listen", &listen, "allow", &allow, "tls", &tls, "read_only",
 		    &read_only, "shared", &shared, "max_sessions", &sessions, "create", &create,
@@ -136,6 +137,7 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 	config->shared = shared;
 	config->max_sessions = (u32)sessions;
 	config->access.tls = tls;
+	config->access.clear = json_is_true(json_object_get(json, "cleartext"));
 	spec->store.read_only = read_only;
 	return parse_store(&spec->store, device, create, nbd, error) &&
 	       add_all(spec, allow, add_rule, error) &&

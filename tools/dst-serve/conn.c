@@ -105,6 +105,7 @@ void conn_new(struct listener *listener, int fd, const struct sockaddr_storage *
 	conn->listener = listener;
 	conn->login.peer = peer;
 	conn->login.unlisted = unlisted;
+	conn->login.can_encrypt = true;
 	conn->login.state = DSTB_TCONN_HELLO;
 	conn->login.req.kick = kick_session_request;
 	conn->since = jiffies;
@@ -131,6 +132,8 @@ static void conn_free(struct conn *conn)
 		loop_changed();
 	}
 	tls_free(conn->tls);
+	records_free(conn->records);
+	explicit_bzero(&conn->login.noise, sizeof(conn->login.noise));
 	list_del(&conn->list);
 	free(conn);
 }

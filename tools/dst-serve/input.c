@@ -98,11 +98,26 @@ static void parse(struct conn *conn)
 	memmove(in->buf, in->buf + at, in->have);
 }
 
+/* Returns how much of the buffer a read may fill. */
+static u32 room_for(const struct conn *conn)
+{
+	/* What follows ENCRYPT must stay in the socket, for records_read(). */
+	if (dstb_login_awaits_encrypt(&conn->login))
+		return conn->input.missing ? 0 : HEADER_BYTES;
+	return conn->input.missing ? HEADER_BYTES : conn->session ? INPUT_BYTES : LOGIN_BYTES;
+}
+
+static bool has_decrypted_input(const struct conn *conn)
+{
+	return conn->tls ? tls_has_input(conn->tls) :
+			   conn->records && records_have_input(conn->records);
+}
+
 /* Returns true if the socket may have more. */
 static bool read_once(struct conn *conn)
 {
 	struct input *in = &conn->input;
-	u32 room = in->missing ? HEADER_BYTES : conn->session ? INPUT_BYTES : LOGIN_BYTES, payload;
+	u32 room = room_for(conn), payload;
 	struct iovec vecs[] = {
 		{ in->into, in->missing }, { in->buf + in->have, room - in->have },
 	};
@@ -112,11 +127,15 @@ static bool read_once(struct conn *conn)
 
 	if (conn->tls)
 		got = tls_read(conn->tls, first->iov_base, first->iov_len);
+	else if (conn->records)
+		got = records_read(conn->records, conn->watch.fd, first->iov_base, first->iov_len);
 	else if (in->missing)
 		got = recvmsg(conn->watch.fd, &header, 0);
 	else
 		got = recv(conn->watch.fd, first->iov_base, first->iov_len, 0);
-	if (!got || (got < 0 && errno != EAGAIN && errno != EINTR))
+	if (got < 0 && errno == EBADMSG)
+		conn_fail(conn, "data was changed on its way through the network");
+	else if (!got || (got < 0 && errno != EAGAIN && errno != EINTR))
 		conn_fail(conn, got ? "the connection broke" : "the peer closed the connection");
 	if (got <= 0)
 		return false;
@@ -127,7 +146,8 @@ static bool read_once(struct conn *conn)
 	parse(conn);
 	/* A HELLO must not fence anybody if its sender has gone. So a login reads to the end. */
 	return is_open(conn) &&
-	       (conn->tls || !conn->session || (size_t)got == vecs[0].iov_len + vecs[1].iov_len);
+	       (conn->tls || conn->records || !conn->session ||
+		(size_t)got == vecs[0].iov_len + vecs[1].iov_len);
 }
 
 /* The socket is readable, or a paused connection may have room again. */
@@ -144,7 +164,7 @@ void conn_receive(struct conn *conn)
 			return;
 	}
 	while (is_open(conn) && !conn->input.paused && read_once(conn) &&
-	       (--reads > 0 || (conn->tls && tls_has_input(conn->tls))))
+	       (--reads > 0 || has_decrypted_input(conn)))
 		;
 	if (conn->input.paused != was_paused)
 		conn_watch(conn);

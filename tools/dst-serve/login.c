@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The handshake of a connection: STARTTLS, AUTH, HELLO and their answers.
+ * The handshake of a connection: STARTTLS, AUTH, ENCRYPT, HELLO and their answers.
  */
 #include <stdlib.h>
 
@@ -24,6 +24,21 @@ void login_begin(struct conn *conn)
 	conn->input.into = payload;
 }
 
+/* The next bytes are records, so this can't wait for login_step(). */
+static void begin_records(struct conn *conn)
+{
+	struct dstb_record_keys keys;
+	const char *why = dstb_login_encrypt(&conn->login, &keys);
+
+	conn->records = why ? NULL : records_new(&keys);
+	if (why)
+		conn_violation(conn, why);
+	else if (!conn->records)
+		conn_fail(conn, "the target is out of memory");
+	else
+		enter(conn, DSTB_TCONN_HELLO);
+}
+
 /* Takes a whole message. login_step() answers it, when all events of this batch are known. */
 void login_message(struct conn *conn)
 {
@@ -31,6 +46,8 @@ void login_message(struct conn *conn)
 
 	if (why)
 		conn_violation(conn, why);
+	else if (conn->login.state == DSTB_TCONN_ENCRYPT)
+		begin_records(conn);
 	else
 		enter(conn, conn->login.state);
 }
@@ -147,8 +164,8 @@ void login_continue_tls(struct conn *conn)
 static void answer_auth(struct conn *conn)
 {
 	struct dst_wire_challenge *challenge = &conn->challenge_payload;
-	struct dstb_wire_msg msg = { .op = DST_WIRE_CHALLENGE, .length = sizeof(*challenge) };
 	u32 status = dstb_login_auth(&conn->listener->port, &conn->login, challenge, conn->text);
+	struct dstb_wire_msg msg = dstb_login_challenge(&conn->login);
 
 	if (status) {
 		answer(conn, status);

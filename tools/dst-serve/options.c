@@ -10,7 +10,7 @@
 
 #define EXIT_USAGE	2
 
-enum kind { EXPORT_FLAG, EXPORT_TEXT, EXPORT_NUMBER, EXPORT_LIST, TLS_FILE, OTHER };
+enum kind { EXPORT_FLAG, EXPORT_TEXT, EXPORT_NUMBER, EXPORT_LIST, ENCRYPTION, TLS_FILE, OTHER };
 
 static const struct known {
 	const char *name;
@@ -23,6 +23,7 @@ static const struct known {
 	{ "allow", "WHO", EXPORT_LIST,
 	  "key:NAME, ADDRESS[/LENGTH], cert:NAME or any; =read or =write limits it" },
 	{ "tls", NULL, EXPORT_FLAG, "peers must use TLS, with a pre-shared key or a certificate" },
+	{ "encryption", "on|off", ENCRYPTION, "of connections with a key (default on)" },
 	{ "read-only", NULL, EXPORT_FLAG, "other machines can't write" },
 	{ "shared", NULL, EXPORT_FLAG, "several machines may write. Nothing coordinates them" },
 	{ "max-sessions", "NUMBER", EXPORT_NUMBER,
@@ -82,11 +83,14 @@ static int take(struct options *options, json_t *export, const struct known *opt
 	json_t *object = option->kind == TLS_FILE ? options->json : export, *value;
 	char key[32], *dash;
 
-	strscpy(key, option->name, sizeof(key));
+	if (option->kind == ENCRYPTION && strcmp(optarg, "on") && strcmp(optarg, "off"))
+		return usage_error("--encryption: '%s' is neither 'on' nor 'off'", optarg);
+	strscpy(key, option->kind == ENCRYPTION ? "cleartext" : option->name, sizeof(key));
 	dash = strchr(key, '-');
 	if (dash)
 		*dash = '_';
 	value = !option->arg ? json_true() :
+		option->kind == ENCRYPTION ? json_boolean(!strcmp(optarg, "off")) :
 		option->kind == EXPORT_NUMBER ? number_json(optarg) : json_string(optarg);
 	if (!value || (option->arg && !*optarg))
 		return usage_error("the value of --%s is empty, or not UTF-8", option->name);

@@ -100,6 +100,8 @@ static ssize_t send_some(struct conn *conn)
 	}
 	if (conn->tls)
 		return tls_write(conn->tls, vecs, nr);
+	if (conn->records)
+		return records_write(conn->records, conn->watch.fd, vecs, nr);
 	header.msg_iovlen = (size_t)nr;
 	return sendmsg(conn->watch.fd, &header, MSG_NOSIGNAL);
 }

@@ -8,6 +8,11 @@
 #include "parse.h"
 #include "serve.h"
 
+/* Of each enum dst_encryption. */
+static const char *const encryption_names[] = {
+	"unknown", "local", "on", "tls", "off", "no-key", "old-peer", "unavailable", "mptcp",
+};
+
 static json_t *session_json(const struct session *sess)
 {
 	const struct dstb_grant *grant = &sess->grant;
@@ -19,13 +24,14 @@ static json_t *session_json(const struct session *sess)
 	for (i = 0; i < sizeof(grant->ident.client); i++)
 		at += sprintf(at, i >= 4 && i <= 10 && i % 2 == 0 ? "-%02x" : "%02x",
 			      grant->ident.client[i]);
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:s}",
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:s, s:s}",
 			 "export", grant->arbiter->config.name, "id", id, "client", client,
 			 "volume", grant->volume, "role", dstb_role_name(grant->held.role),
 			 "connections", (int)list_count_nodes(&sess->conns),
 			 "in_flight", (int)session_running(sess),
 			 "peer", sess->address, "peer_name", grant->peer.name,
-			 "release", dstb_release_text(grant->release, &release));
+			 "release", dstb_release_text(grant->release, &release),
+			 "encryption", encryption_names[dstb_peer_encryption(&grant->peer)]);
 }
 
 static json_t *allow_json(const struct dstb_access *access)
@@ -54,12 +60,13 @@ static json_t *settings_json(const struct export *exp)
 
 	for (i = 0; i < exp->spec.config.nr_listen; i++)
 		json_array_append_new(listen, clean_string(exp->spec.listen[i], ""));
-	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:b, s:i, s:b, s:o}", "name", config->name,
+	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:b, s:i, s:b, s:b, s:o}",
+			 "name", config->name,
 			 "device", clean_string(exp->spec.store.path, ""),
 			 "nbd", clean_string(exp->spec.store.nbd, ""), "listen", listen,
 			 "read_only", config->read_only, "shared", config->shared,
 			 "max_sessions", config->max_sessions, "tls", config->access.tls,
-			 "allow", allow_json(&config->access));
+			 "cleartext", config->access.clear, "allow", allow_json(&config->access));
 }
 
 static json_t *state_json(const struct export *exp)

@@ -15,6 +15,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/order.h"
 #include "arbiter/recent.h"
+#include "records.h"
 #include "store.h"
 #include "tls.h"
 
@@ -151,7 +152,8 @@ struct conn {
 	struct dstb_login login;
 	struct listener *listener;	/* NULL once it has a session */
 	struct session *session;	/* NULL until then */
-	struct tls *tls;
+	struct tls *tls;		/* after STARTTLS */
+	struct records *records;	/* after ENCRYPT */
 	struct handshake handshake;
 	char address[ADDRESS_SIZE];	/* of the peer, without a scheme */
 	unsigned long since;		/* start of this step. With a session: the last input */

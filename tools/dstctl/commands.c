@@ -412,6 +412,7 @@ static const struct option_def export_add_options[] = {
 	{ .name = "listen", .arg = "URI", .repeat = true, .needed = true,
 	  .help = "IP address, dst://HOST[:PORT], dst+mptcp://HOST, or others: see man dstctl" },
 	{ .name = "tls", .help = "peers must use TLS, with a pre-shared key or a certificate" },
+	{ .name = "encryption", .arg = "on|off", .help = "of connections with a key (default on)" },
 	{ .name = "allow", .arg = "WHO", .repeat = true,
 	  .help = "key:NAME, ADDRESS[/LENGTH], cert:NAME or any. =read or =write limits it" },
 	{ .name = "read-only", .help = "other machines can't write" },
@@ -428,8 +429,10 @@ static const struct option_def export_list_options[] = {
 };
 
 static const struct option_def export_set_options[] = {
-	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
+	{ .name = "allow", .arg = "WHO", .repeat = true,
 	  .help = "as for 'export add'. These entries replace all old ones" },
+	{ .name = "encryption", .arg = "on|off",
+	  .help = "of connections with a key. Their peers connect again by themselves" },
 	{ .name = "tls", .help = "require TLS. Peers with a key connect again by themselves" },
 	{ .name = "no-tls", .help = "no longer require TLS" },
 	{ .name = "force", .help = "also if a machine that uses the export loses its access" },
@@ -498,8 +501,10 @@ static const struct option_def pool_create_options[] = {
 	  .help = "accept keys only from this ADDRESS[/LENGTH] (default: any)" },
 	{ .name = "key", .arg = "NAME",
 	  .help = "for the volumes that begin on this machine (default: a new key)" },
-	{ .name = "tls", .help = "encrypt the connections to this pool. Each machine needs tlshd" },
-	{ .name = "no-tls", .help = "no longer encrypt them" },
+	{ .name = "encryption", .arg = "on|off",
+	  .help = "of the connections to this pool (default on)" },
+	{ .name = "tls", .help = "they must use standard TLS. Each machine needs tlshd" },
+	{ .name = "no-tls", .help = "no longer require TLS" },
 	{ .name = "overcommit", .arg = "NUMBER",
 	  .help = "promise so many times its size (default 1). A full pool fails writes" },
 	{ .name = "overwrite", .help = overwrite_help },

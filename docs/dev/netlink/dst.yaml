@@ -75,6 +75,29 @@ definitions:
       - name: thin
         doc: it allocates chunks when they are written, and fills the rest of each with zeroes
   -
+    name: encryption
+    type: enum
+    doc: How a link is protected. From "off" on, its data is in the clear.
+    entries:
+      - name: unknown
+        doc: there is no link now
+      - name: local
+        doc: it uses no network
+      - name: "on"
+        doc: it is encrypted, with keys from DST's own handshake
+      - name: tls
+        doc: it is encrypted, after a handshake of TLS
+      - name: "off"
+        doc: the operator has turned encryption off
+      - name: no-key
+        doc: the link has no key
+      - name: old-peer
+        doc: the other machine has DST 1.0
+      - name: unavailable
+        doc: one of the kernels was built without encryption
+      - name: mptcp
+        doc: Multipath TCP can't be encrypted
+  -
     name: role
     type: enum
     doc: What an initiator may do with an export.
@@ -222,6 +245,7 @@ attribute-sets:
       - { name: troubled, type: flag, doc: "on a standby: the primary has a problem with this node. If it says so of all nodes on other machines, the problem is the volume's" }
       - { name: checksum-repaired, type: u64, doc: "bytes that have failed their checksums on it, and were repaired, since the volume was started" }
       - { name: checksums-lack, type: u64, doc: "bytes that its disk lacks for the checksums of a volume that has them" }
+      - { name: encryption, type: u32, enum: encryption, doc: "of the link to it" }
   -
     name: volume
     doc: A volume.
@@ -395,6 +419,7 @@ attribute-sets:
       - { name: provisioning, type: u32, enum: provisioning, doc: "of the block device" }
       - { name: empty, type: flag, doc: "in a request: the device is thin, and has no chunk yet" }
       - { name: no-tls, type: flag, doc: "peers no longer need TLS" }
+      - { name: cleartext, type: u8, checks: { max: 1 }, doc: "encryption is turned off, except with TLS" }
   -
     name: session
     doc: The connections of one initiator to an export.
@@ -408,6 +433,7 @@ attribute-sets:
       - { name: peer, type: string, doc: "address of its first connection" }
       - { name: peer-name, type: string, doc: "the identity that the peer has proven: key:NAME or cert:NAME" }
       - { name: release, type: string, doc: "of the initiator's DST; empty if that is not known" }
+      - { name: encryption, type: u32, enum: encryption }
   -
     name: policy
     doc: A policy.
@@ -693,7 +719,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, path, listen, read-only, shared, max-sessions, tls, allow, provisioning, empty]
+          attributes: [name, path, listen, read-only, shared, max-sessions, tls, allow, provisioning, empty, cleartext]
     -
       name: export-remove
       doc: Remove an export and close its sessions.
@@ -736,7 +762,7 @@ operations:
           attributes: [name]
         reply: &export-reply
           attributes: [name, path, listen, read-only, shared, size, block-size, rejected, max-sessions, nr-sessions, suspended, tls, allow, denied, last-denied,
-                       silence-ms, released, provisioning]
+                       silence-ms, released, provisioning, cleartext]
       dump:
         pre: dst-nl-dump-admin
         reply: *export-reply
@@ -852,7 +878,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, allow, force, tls, no-tls]
+          attributes: [name, allow, force, tls, no-tls, cleartext]
     -
       name: volume-clear
       doc: Confirm a loss. Flushes succeed again after a cache was lost, and lost extents become unwritten.

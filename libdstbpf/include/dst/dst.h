@@ -843,6 +843,14 @@ const char *dst_rejection__name(uint32_t rejection);
 const char *dst_provisioning__name(uint32_t provisioning);
 
 /**
+ * dst_encryption__name() - get the name of an enum dst_encryption
+ * @encryption:	how a link is protected
+ *
+ * Return: for example "old-peer".
+ */
+const char *dst_encryption__name(uint32_t encryption);
+
+/**
  * dst_range_kind__name() - get the name of an enum dst_range_kind
  * @kind:	what is wrong with some sectors
  *

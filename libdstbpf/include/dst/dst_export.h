@@ -12,6 +12,8 @@ struct dst_export_opts {
 	bool shared;		/* more than one writer at a time */
 	bool tls;		/* peers must use TLS */
 	uint32_t max_sessions;	/* 0: the default */
+	bool cleartext;		/* turn encryption off, except with TLS */
+	bool reserved[7];
 };
 
 /**
@@ -74,7 +76,7 @@ struct dst_export_settings {
 	bool force;			/* end the sessions that the new list does not allow */
 	bool tls;			/* peers need TLS from now on */
 	bool no_tls;			/* they no longer do */
-	bool reserved;
+	uint8_t cleartext;		/* an enum dst_switch. Sessions with a key connect again */
 };
 
 /**

@@ -433,6 +433,7 @@ struct dst_node_info {
 	 * bytes that its disk lacks for the checksums of a volume that has them
 	 */
 	uint64_t checksums_lack;
+	uint32_t encryption; /* enum dst_encryption; of the link to it */
 };
 
 /* One copy of some sectors, or one shard of their stripes. */
@@ -487,6 +488,7 @@ struct dst_export_info {
 	uint32_t silence_ms; /* for how long it has heard no writer; 0 if it is released */
 	bool released; /* its last writer has stopped cleanly, so the next one need not wait */
 	uint32_t provisioning; /* enum dst_provisioning; of the block device */
+	bool cleartext; /* encryption is turned off, except with TLS */
 };
 
 /* The connections of one initiator to an export. */
@@ -502,6 +504,7 @@ struct dst_session_info {
 	const char *peer; /* address of its first connection */
 	const char *peer_name; /* the identity that the peer has proven: key:NAME or cert:NAME */
 	const char *release; /* of the initiator's DST; empty if that is not known */
+	uint32_t encryption; /* enum dst_encryption */
 };
 
 /* A policy. */

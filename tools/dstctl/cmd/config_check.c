@@ -21,7 +21,7 @@ static const struct key_type policy_keys[] = { TEXT_KEY("name"), { 0 } };
 static const struct key_type export_keys[] = {
 	TEXT_KEY("name"), NEEDED_TEXT_KEY("device"), ARRAY_KEY("listen", JSON_STRING),
 	ARRAY_KEY("allow", JSON_STRING), FLAG_KEY("tls"), FLAG_KEY("read_only"), FLAG_KEY("shared"),
-	NUMBER_KEY("max_sessions"), { 0 },
+	NUMBER_KEY("max_sessions"), FLAG_KEY("cleartext"), { 0 },
 };
 
 static const struct key_type volume_keys[] = {

@@ -102,6 +102,9 @@ static int save_export(const struct dst_export_info *info, void *arg)
 			 info->tls, "allow", strings_json(info->allow, info->nr_allow), "read_only",
 			 info->read_only, "shared", info->shared, "max_sessions",
 			 (json_int_t)info->max_sessions);
+	/* Going back to 1.0 needs a file without this key. */
+	if (info->cleartext)
+		json_object_set_new(json, "cleartext", json_true());
 	free(device);
 	return append(all->array, json);
 }

@@ -54,7 +54,8 @@ static int one_export(const struct dst_export_info *info, void *arg)
 	const char *device = json_text(arg, "device");
 	size_t i;
 
-	if (info->tls != json_flag(arg, "tls") || info->nr_allow != json_array_size(allow))
+	if (info->tls != json_flag(arg, "tls") || info->nr_allow != json_array_size(allow) ||
+	    info->cleartext != json_flag(arg, "cleartext"))
 		return 1;
 	for (i = 0; i < info->nr_allow; i++)
 		if (strcmp(info->allow[i], text_at(allow, i)))
@@ -72,6 +73,7 @@ int start_export(const struct context *ctx, struct saved *item)
 
 	DST_OPTS(dst_export_opts, opts, .read_only = json_flag(item->json, "read_only"),
 		 .shared = json_flag(item->json, "shared"), .tls = json_flag(item->json, "tls"),
+		 .cleartext = json_flag(item->json, "cleartext"),
 		 .max_sessions = number(item->json, "max_sessions"));
 	err = dst_export__for_each(ctx->dst, item->name, one_export, (void *)item->json);
 	if (!err)

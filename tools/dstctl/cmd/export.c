@@ -28,16 +28,20 @@ int export_add(struct context *ctx)
 {
 	struct dst_export_spec *spec;
 	uint64_t max_sessions = 0;
+	uint8_t cleartext = DST_KEEP;
 	int status;
 
-	if (!option_number(ctx, "max-sessions", 1, 1024, &max_sessions))
+	if (!option_number(ctx, "max-sessions", 1, 1024, &max_sessions) ||
+	    !take_switch(ctx, "encryption", "off", "on", &cleartext))
 		return EXIT_USAGE;
+	if (check_tls_options(ctx, false))
+		return EXIT_REFUSED;
 	/* The machine that will overwrite the disk as a node can't check this machine's fstab. */
 	if (!option(ctx, "read-only") && is_block(ctx->args[1]) &&
 	    check_not_used_at_boot(ctx->args[1]))
 		return EXIT_REFUSED;
 	DST_OPTS(dst_export_opts, opts, .read_only = option(ctx, "read-only"),
-		 .tls = option(ctx, "tls"),
+		 .tls = option(ctx, "tls"), .cleartext = cleartext == DST_ON,
 		 .shared = option(ctx, "shared"), .max_sessions = (uint32_t)max_sessions);
 	if (dst_export_spec__new(ctx->dst, ctx->args[0], ctx->args[1], &opts, &spec))
 		return refused(ctx);
@@ -93,7 +97,7 @@ int export_list(struct context *ctx)
 static void print_sessions(const json_t *sessions)
 {
 	struct table *table = table_new("SESSION", "VOLUME", "ROLE", "CONNECTIONS", "IN FLIGHT",
-					"PEER", "VERSION", "CLIENT", NULL);
+					"PEER", "VERSION", "CLIENT", "ENCRYPTION", NULL);
 	const json_t *session;
 	size_t i;
 
@@ -108,6 +112,7 @@ static void print_sessions(const json_t *sessions)
 		table_cell(table, "%s", *json_text(session, "release") ?
 					json_text(session, "release") : "-");
 		table_cell(table, "%s", json_text(session, "client"));
+		table_cell(table, "%s", json_text(session, "encryption"));
 	}
 	table_print(table);
 }
@@ -147,6 +152,7 @@ static void print_export(const json_t *export)
 		    json_flag(export, "shared") ? ", shared" : "");
 	print_copy_fields(export);
 	print_each("listens on", json_object_get(export, "listen"));
+	print_field("encryption", "%s", encryption_setting(export));
 	print_field("TLS", "%s", json_flag(export, "tls") ? "required" : "no");
 	print_each("allows", json_object_get(export, "allow"));
 	print_field("denied", "%ju%s%s", denied, denied ? ", last " : "",

@@ -89,6 +89,8 @@ static bool tlshd_runs(void)
 /* Checks --tls and --no-tls, for exports that may be @in_use. Returns an exit status. */
 int check_tls_options(const struct context *ctx, bool in_use)
 {
+	if (option(ctx, "tls") && !strcmp(option(ctx, "encryption") ?: "", "off"))
+		return refuse("give either --tls or --encryption off");
 	if (option(ctx, "tls") && option(ctx, "no-tls"))
 		return refuse("give either --tls or --no-tls");
 	if (option(ctx, "tls") && in_use && !tlshd_runs())

@@ -108,6 +108,8 @@ static const struct metric volume_metrics[] = {
 static const struct metric node_metrics[] = {
 	METRIC("state", "state", "1 for the state that it is in", .states = dst_node_state__name),
 	METRIC("witness", "witness", "1 if it votes, but stores no data"),
+	METRIC("encryption", "encryption", "1 for the way in which the link to it is protected",
+	       .states = link_state_name),
 	METRIC("size_bytes", "size", "Its data area"),
 	METRIC("used_bytes", "used", "Its slots that hold extents"),
 	METRIC("leaving", "leaving", "1 if DST removes it when other nodes have its data"),

@@ -61,10 +61,12 @@ static bool has_unparsable_file(void)
 int pool_create(struct context *ctx)
 {
 	bool exists = ctx->nargs == 1 && *ctx->args[0] != '/' && !is_block(ctx->args[0]);
+	uint8_t cleartext = DST_KEEP;
 	uint64_t overcommit = 1;
 	struct pool pool;
 
-	if (!option_number(ctx, "overcommit", 1, 1000, &overcommit))
+	if (!option_number(ctx, "overcommit", 1, 1000, &overcommit) ||
+	    !take_switch(ctx, "encryption", "off", "on", &cleartext))
 		return EXIT_USAGE;
 	if (pool_lock() || claim_config())
 		return EXIT_REFUSED;
@@ -77,7 +79,7 @@ int pool_create(struct context *ctx)
 		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));
 	if (option(ctx, "overcommit"))
 		json_object_set_new(pool.config, "overcommit", number_json(overcommit));
-	if (take_pool_access(ctx, &pool) ||
+	if (take_pool_access(ctx, &pool, cleartext) ||
 	    (exists ? take_thin_pool(ctx->args[0], &pool) : make_from_disks(ctx, &pool)))
 		return EXIT_REFUSED;
 	if (!pool.thin && !pool_read(&pool))
@@ -145,6 +147,7 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 	print_field("allows", "only the key of each copy, from %s",
 		    join(json_object_get(pool, "allow"), " "));
 	print_field("key", "%s for new volumes", json_text(pool, "key"));
+	print_field("encryption", "%s", encryption_setting(pool));
 	print_field("TLS", "%s", json_flag(pool, "tls") ? "required" : "no");
 	print_field("size", "%s", sized(json_number(pool, "size")));
 	print_field("promised", "%s to copies and %s to snapshots, room for %s more",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Access control of a pool. Each copy is exported only with the key that its tag names: the key of
- * the first pool of its volume. The pool adds its list of addresses, and may require TLS.
+ * the first pool of its volume. The pool adds its list of addresses, and sets the encryption.
  */
 #include <errno.h>
 #include <string.h>
@@ -23,10 +23,11 @@ json_t *export_of_copy(const struct pool *pool, const char *copy, const char *ke
 		json_array_extend(allow, WORDS(strncmp(rule, "any", 3) ?
 					       textf("key:%s@%s", key, rule) :
 					       textf("key:%s%s", key, rule + 3)));
-	return kept(json_pack("{s:s, s:s, s:[s], s:O, s:b}", "name", copy, "device",
+	return kept(json_pack("{s:s, s:s, s:[s], s:O, s:b, s:b}", "name", copy, "device",
 			      textf("/dev/%s", pool_lv(pool, copy)), "listen",
 			      json_text(pool->config, "listen"), "allow", allow, "tls",
-			      json_flag(pool->config, "tls")));
+			      json_flag(pool->config, "tls"), "cleartext",
+			      json_flag(pool->config, "cleartext")));
 }
 
 static int take_key(const struct context *ctx, struct pool *pool)
@@ -82,10 +83,16 @@ static int take_addresses(const struct context *ctx, struct pool *pool)
 }
 
 /* Puts the options of "pool create" into the configuration. What is not given stays. */
-int take_pool_access(const struct context *ctx, struct pool *pool)
+int take_pool_access(const struct context *ctx, struct pool *pool, uint8_t cleartext)
 {
 	if (check_tls_options(ctx, json_array_size(pool->copies)))
 		return EXIT_REFUSED;
+	if (cleartext == DST_ON && json_flag(pool->config, "tls") && !option(ctx, "no-tls"))
+		return refuse("the pool requires TLS, which always encrypts. Add --no-tls");
+	if (cleartext == DST_ON)
+		json_object_set_new(pool->config, "cleartext", json_true());
+	else if (cleartext)
+		json_object_del(pool->config, "cleartext");
 	if (option(ctx, "tls") || option(ctx, "no-tls"))
 		json_object_set_new(pool->config, "tls", json_boolean(option(ctx, "tls")));
 	return take_key(ctx, pool) || take_addresses(ctx, pool);
@@ -101,6 +108,9 @@ int update_pool_exports(const struct context *ctx, const struct pool *pool)
 	int err;
 
 	DST_OPTS(dst_export_settings, settings, .allow = rules, .tls = tls, .no_tls = !tls);
+	/* A module of 1.0 may still be loaded, and knows no such setting. */
+	if (json_flag(pool->config, "cleartext") || option(ctx, "encryption"))
+		settings.cleartext = json_flag(pool->config, "cleartext") ? DST_ON : DST_OFF;
 	json_array_foreach(pool->copies, i, copy) {
 		name = json_text(copy, "name");
 		allow = json_object_get(export_of_copy(pool, name, json_text(copy, "key")),

@@ -58,7 +58,7 @@ int make_from_disks(const struct context *ctx, struct pool *pool);
 
 /* pool_access.c */
 json_t *export_of_copy(const struct pool *pool, const char *copy, const char *key);
-int take_pool_access(const struct context *ctx, struct pool *pool);
+int take_pool_access(const struct context *ctx, struct pool *pool, uint8_t cleartext);
 int update_pool_exports(const struct context *ctx, const struct pool *pool);
 int provide_pool_keys(const struct context *ctx, const struct pool *pool);
 

@@ -43,7 +43,10 @@ int update_saved(const char *kind, const char *id, const json_t *now, const char
 		if (entry == saved && !keys)
 			json_array_remove(json_object_get(config, kind), i);
 	for (; saved && keys && *keys; keys++)
-		json_object_set(saved, *keys, json_object_get(now, *keys));
+		if (json_object_get(now, *keys))
+			json_object_set(saved, *keys, json_object_get(now, *keys));
+		else
+			json_object_del(saved, *keys);
 	if (must_keep(&error) && config_mentions(json_text(now, id)))
 		status = refuse("the change is made, but not saved: %s. %s", error.text,
 				"Correct the file, and repeat the command");
@@ -354,38 +357,62 @@ int volume_policy(struct context *ctx)
 
 static int save_export(const struct dst_export_info *info, void *arg)
 {
-	static const char *const keys[] = { "allow", "tls", NULL };
+	static const char *const keys[] = { "allow", "tls", "cleartext", NULL };
 	json_t *now = export_fields(info);
-	int status = update_saved("exports", "name", now, keys);
+	int status;
 
+	if (!info->cleartext)
+		json_object_del(now, "cleartext");
+	status = update_saved("exports", "name", now, keys);
 	if (is_pool_device(info->device))
-		warn("warning: at the next boot, the export gets the list of its pool again");
+		warn("warning: at the next boot, the export gets the settings of its pool again");
 	(void)arg;
 	json_decref(now);
 	return status;
 }
 
-int export_set(struct context *ctx)
+/* Gives the export the settings of the command line. Returns 0 or an exit status. */
+static int change_export(const struct dst_export_info *info, void *arg)
 {
+	struct context *ctx = arg;
+	const char **allow;
+	int err;
+
 	DST_OPTS(dst_export_settings, settings, .force = option(ctx, "force"),
 		 .tls = option(ctx, "tls"), .no_tls = option(ctx, "no-tls"));
-	const char **allow = option_values(ctx, "allow", &settings.nr_allow), *name = ctx->args[0];
-	json_t *served;
-	int err = find_served(ctx, name, &served);
+	if (!take_switch(ctx, "encryption", "off", "on", &settings.cleartext))
+		return EXIT_USAGE;
+	if (settings.cleartext == DST_ON && info->tls && !settings.no_tls)
+		return refuse("the export requires TLS, which always encrypts. Add --no-tls");
+	allow = option_values(ctx, "allow", &settings.nr_allow);
+	if (!allow)
+		return refuse("out of memory");
+	settings.allow = settings.nr_allow ? allow : info->allow;
+	settings.nr_allow = settings.nr_allow ?: info->nr_allow;
+	err = dst_export__set(ctx->dst, info->name, &settings);
+	free(allow);
+	return err ? refused(ctx) : 0;
+}
 
+int export_set(struct context *ctx)
+{
+	const char *name = ctx->args[0];
+	json_t *served;
+	int err;
+
+	if (!option(ctx, "allow") && !option(ctx, "encryption") && !option(ctx, "tls") &&
+	    !option(ctx, "no-tls"))
+		return usage_error(ctx, "give --allow, --encryption, --tls or --no-tls");
+	err = find_served(ctx, name, &served);
 	if (served)
 		err = refuse("export %s belongs to dst-serve. %s", name,
-			     "Change its --config file and reload it, or restart it with another --allow");
+			     "Change its --config file and reload it, or restart it with other options");
 	json_decref(served);
 	err = err ?: check_tls_options(ctx, true);
-	if (err || !allow) {
-		free(allow);
-		return err ? err : refuse("out of memory");
-	}
-	settings.allow = allow;
+	if (err)
+		return err;
 	hold_signals(true);
-	err = dst_export__set(ctx->dst, name, &settings);
-	free(allow);
+	err = dst_export__for_each(ctx->dst, name, change_export, ctx);
 	if (!err) {
 		load_allowed_keys(ctx);
 		err = dst_export__for_each(ctx->dst, name, save_export, NULL);

@@ -232,6 +232,7 @@ json_t *pool_json(const struct pool *pool)
 	json_object_set_new(json, "size", number_json(size));
 	json_object_set_new(json, "block_size", number_json(thin_block_size(pool)));
 	json_object_set_new(json, "tls", json_boolean(json_flag(pool->config, "tls")));
+	json_object_set_new(json, "cleartext", json_boolean(json_flag(pool->config, "cleartext")));
 	json_object_set(json, "missing_keys", pool_missing_keys(pool));
 	json_object_set_new(json, "unallocated", number_json(pool->unallocated));
 	json_object_set(json, "leaving_disk", json_object_get(pool->leaving, "pv_name"));

@@ -18,7 +18,7 @@ const char *pool_check_config(const struct pool *pool)
 		TEXT_KEY("id"), NEEDED_TEXT_KEY("group"), NEEDED_TEXT_KEY("thin"),
 		ARRAY_KEY("disks", JSON_STRING), NEEDED_TEXT_KEY("listen"),
 		ARRAY_KEY("allow", JSON_STRING), NEEDED_TEXT_KEY("key"), FLAG_KEY("tls"),
-		NUMBER_KEY("overcommit"), { 0 },
+		NUMBER_KEY("overcommit"), FLAG_KEY("cleartext"), { 0 },
 	};
 	uint64_t overcommit = json_number(pool->config, "overcommit");
 	const char *why = pool->config ? check_keys(pool->config, keys) : NULL;

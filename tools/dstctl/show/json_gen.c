@@ -207,6 +207,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "troubled", json_boolean(info->troubled));
 	json_object_set_new(json, "checksum_repaired", number_json(info->checksum_repaired));
 	json_object_set_new(json, "checksums_lack", number_json(info->checksums_lack));
+	json_object_set_new(json, "encryption", json_string(dst_encryption__name(info->encryption)));
 	return json;
 }
 
@@ -264,6 +265,7 @@ json_t *export_fields(const struct dst_export_info *info)
 	json_object_set_new(json, "silence_ms", number_json(info->silence_ms));
 	json_object_set_new(json, "released", json_boolean(info->released));
 	json_object_set_new(json, "provisioning", json_string(dst_provisioning__name(info->provisioning)));
+	json_object_set_new(json, "cleartext", json_boolean(info->cleartext));
 	return json;
 }
 
@@ -281,6 +283,7 @@ json_t *session_fields(const struct dst_session_info *info)
 	json_object_set_new(json, "peer", text_json(info->peer));
 	json_object_set_new(json, "peer_name", text_json(info->peer_name));
 	json_object_set_new(json, "release", text_json(info->release));
+	json_object_set_new(json, "encryption", json_string(dst_encryption__name(info->encryption)));
 	return json;
 }
 

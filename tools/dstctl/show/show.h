@@ -27,6 +27,11 @@ struct terminal {
 void print_brief_status(FILE *out, const json_t *volumes, const json_t *exports,
 			const struct terminal *terminal);
 
+/* links.c */
+const char *link_state_name(uint32_t state);
+void print_links(FILE *out, const json_t *links, const char *key, int columns);
+const char *encryption_setting(const json_t *export);
+
 /* checksums.c */
 const char *checksums_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void add_checksum_problems(json_t *volume);

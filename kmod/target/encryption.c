@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The target's side of STARTTLS: it hands the socket to tlshd, and takes it back.
+ * The target's two ways to an encrypted socket. After STARTTLS it hands the socket to tlshd, and
+ * takes it back. After ENCRYPT it has the keys itself.
  */
 #include <linux/net.h>
 
 #include "lib/work.h"
+#include "net/records.h"
 #include "target/target.h"
 
 static bool may_begin_tls(struct dstb_tconn *tc)
@@ -87,4 +89,29 @@ void dstb_target_end_tls(struct dstb_tconn *tc)
 	strscpy(tc->login.peer.name, tc->tls.name, sizeof(tc->login.peer.name));
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, tc->conn.sock);
+}
+
+/* Runs in hello_work after ENCRYPT. */
+void dstb_target_encrypt(struct dstb_tconn *tc)
+{
+	struct dstb_record_keys keys;
+	const char *why = dstb_login_encrypt(&tc->login, &keys);
+	int err;
+
+	if (why) {
+		dstb_conn_violation(&tc->conn, why);
+		return;
+	}
+	dstb_conn_stop(&tc->conn);
+	err = dstb_records_start(tc->conn.sock, &keys);
+	if (!err) {
+		dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
+		dstb_conn_start(&tc->conn, tc->conn.sock);
+		return;
+	}
+	dstb_refuse(tc->ctl->text, 0, "can't encrypt: %s", dstb_records_error(err));
+	dstb_conn_fail(&tc->conn, "can't encrypt");
+	guard(mutex)(&dstb_target_lock);
+	if (err != -ENOTCONN)
+		dstb_port_deny(&tc->listener->port, NULL, &tc->login.peer, tc->ctl->text);
 }
