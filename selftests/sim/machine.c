@@ -80,7 +80,7 @@ static int add_export(struct dst_handle *dst, unsigned int disk)
 		return err;
 	err = dst_export_spec__add_listen(spec, listen);
 	if (!err)
-		err = dst_export_spec__allow(spec, "10.0.0.0/24");
+		err = dst_export_spec__allow(spec, allowed_peers());
 	if (!err)
 		err = dst_export__add(dst, spec);
 	dst_export_spec__free(spec);
@@ -162,7 +162,7 @@ void machine_init(u64 seed)
 		/* Its socket is made now, here. */
 		if (!machines[m].dst ||
 		    dst_volume__for_each(machines[m].dst, NULL, nothing, NULL) ||
-		    exports_add(machines[m].dst, m))
+		    key_load(machines[m].dst) || exports_add(machines[m].dst, m))
 			fail("machine %u: %s", m, dst_handle__error(machines[m].dst));
 	}
 }

@@ -104,6 +104,7 @@ int main(int argc, char **argv)
 	prepare();
 	say("seed %llu%s", seed, is_eager(seed) ? ", with hot bits and background zeroing" : "");
 	checksums_draw(seed);
+	key_draw(seed);
 	if (put("/sys/kernel/debug/dst/eager", "%d", is_eager(seed)))
 		fail("the module has no fault points");
 	if (parity.data && seed % PARITY_SEEDS - PARITY_RACKS < 20000)

@@ -116,8 +116,8 @@ static void write_config(const char *path, unsigned int m)
 		fprintf(file, "%s{\"name\": \"d%u\", \"device\": \"/dev/sim%u\", \"shared\": %s, ",
 			disk == m ? "{\"exports\": [" : ", ", disk, disk_attached(disk),
 			disk == SHARED ? "true" : "false");
-		fprintf(file, "\"listen\": [\"dst://%s\"], \"allow\": [\"10.0.0.0/24\"]}",
-			address(m));
+		fprintf(file, "\"listen\": [\"dst://%s\"], \"allow\": [\"%s\"]}", address(m),
+			allowed_peers());
 	}
 	fputs("]}\n", file);
 	fclose(file);

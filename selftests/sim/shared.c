@@ -23,12 +23,10 @@ static int start(struct dst_handle *dst, bool read_only, int *fd)
 		 .raw = true, .no_wait = true, .io_timeout_ms = volume.io_timeout_ms);
 	struct dst_volume_spec *spec = NULL;
 	struct status status;
-	char export[64];
 	int err;
 
-	snprintf(export, sizeof(export), "dst://%s/d%u", address(machine_of(SHARED)), SHARED);
 	err = dst_volume_spec__new(dst, names[read_only], NULL, &opts, &spec) ?:
-	      dst_volume_spec__add_node(spec, export, NULL) ?:
+	      dst_volume_spec__add_node(spec, remote_name(machine_of(SHARED), SHARED), NULL) ?:
 	      dst_volume__create(dst, spec);
 	dst_volume_spec__free(spec);
 	if (err)

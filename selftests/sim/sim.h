@@ -144,6 +144,22 @@ bool disk_is_good(unsigned int disk);
 /* Returns true if the disk stores nothing. */
 bool disk_is_dead(unsigned int disk);
 
+/* ---- key.c: the key of all links ---- */
+
+#define KEY "sim"
+
+extern bool keyed; /* the links have it */
+
+void key_draw(u64 seed);
+/* Gives it to the machine of @dst. Returns 0 or a negative errno. */
+int key_load(struct dst_handle *dst);
+/* Returns the entry for the allow-list of an export. */
+const char *allowed_peers(void);
+/* Returns the address of a disk in machine @m, until the next call. */
+const char *remote_name(unsigned int m, unsigned int disk);
+/* Returns the disk of a node, or -1 if it has no address. A link in the clear is a finding. */
+int disk_named(const struct dst_node_info *info);
+
 /* ---- sums.c: blocks and their checksums, on the disks ---- */
 
 extern bool checksums; /* the volume has them */

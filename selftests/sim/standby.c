@@ -100,12 +100,10 @@ struct view {
 static int see_node(const struct dst_node_info *info, void *arg)
 {
 	struct view *view = arg;
-	size_t len = strlen(info->where);
 
-	/* The names of all disks end in their number. */
-	if (!len)
+	if (!*info->where)
 		view->lacks_address = true;
-	else if (volume_members() & BIT(info->where[len - 1] - '0'))
+	else if (volume_members() & BIT(disk_named(info)))
 		view->members++;
 	else
 		view->strangers++;

@@ -23,9 +23,7 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 
 static int see_node(const struct dst_node_info *info, void *arg)
 {
-	size_t len = strlen(info->where);
-	/* The names of all disks end in their number. */
-	unsigned int disk = len ? (unsigned int)(info->where[len - 1] - '0') : NO_DISK;
+	unsigned int disk = *info->where ? (unsigned int)disk_named(info) : NO_DISK;
 	struct status *status = arg;
 
 	if (status->nr_nodes == DISKS)

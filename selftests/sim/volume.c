@@ -236,10 +236,9 @@ const char *where(unsigned int m, unsigned int disk)
 {
 	static char text[64];
 
-	if (machine_of(disk) == m)
-		snprintf(text, sizeof(text), "export:d%u", disk);
-	else
-		snprintf(text, sizeof(text), "dst://%s/d%u", address(machine_of(disk)), disk);
+	if (machine_of(disk) != m)
+		return remote_name(machine_of(disk), disk);
+	snprintf(text, sizeof(text), "export:d%u", disk);
 	return text;
 }
 
@@ -261,6 +260,7 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		 .grace_ms = volume.grace_ms,
 		 .data_digest = create && volume.data_digest, .shared = create && volume.shared,
 		 .failover_ms = create ? volume.failover_ms : 0,
+		 .key = keyed && !create ? KEY : NULL,
 		 .checksums = create && !checksums ? DST_OFF : DST_KEEP,
 		 .size = create ? (u64)volume.size << 20 : 0);
 	DST_OPTS(dst_node_opts, witness, .witness = create);

@@ -200,7 +200,7 @@ const char *bay_names(unsigned int disks, bool as_new)
 		if (end > text)
 			*end++ = ' ';
 		if (bay->machine)
-			end += sprintf(end, "dst://%s/d%u", address(bay->machine), disk);
+			end += sprintf(end, "%s", remote_name(bay->machine, disk));
 		else
 			end += sprintf(end, "/dev/sim%u", disk);
 		if (as_new && rack.zones)

@@ -14,8 +14,8 @@ void disk_export(unsigned int disk)
 {
 	unsigned int m = rack.bays[disk].machine;
 
-	if (m && !dstctl(m, "export add d%u /dev/sim%u --listen %s --allow any", disk, disk,
-			 address(m)))
+	if (m && !dstctl(m, "export add d%u /dev/sim%u --listen %s --allow %s", disk, disk,
+			 address(m), allowed_peers()))
 		finding("disk %u can't be exported", disk);
 	exported |= m ? BIT(disk) : 0;
 }

@@ -674,6 +674,8 @@ static void begin(u64 seed)
 
 	machine_enter(0);
 	machines[0].dst = dst_handle__new();
+	if (key_load(machines[0].dst))
+		fail("%s", dst_handle__error(machines[0].dst));
 	for (disk = 0; disk < rack.nr_nodes; disk++)
 		disk_renew(disk);
 	make_volume();

@@ -30,13 +30,10 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 /* The name of a disk ends in its number. A node without a name was seen before. */
 static unsigned int disk_of(const struct dst_node_info *info)
 {
-	const char *end = info->where + strlen(info->where);
 	unsigned int disk;
 
-	while (end > info->where && end[-1] >= '0' && end[-1] <= '9')
-		end--;
-	if (*end) {
-		disk = (unsigned int)atoi(end);
+	if (disk_named(info) >= 0) {
+		disk = (unsigned int)disk_named(info);
 		memcpy(uuids[disk], info->uuid, sizeof(info->uuid));
 		return disk;
 	}
