@@ -18,7 +18,7 @@ static struct dstb_session *open_session(struct dstb_endpoint *ep, u32 depth,
 	struct dstb_endpoints *group = ep->group;
 	const struct dstb_session_config cfg = {
 		.ops = &group->ops->session, .owner = ep, .client = group->client,
-		.addr = &ep->at.addr, .export = ep->at.export,
+		.wq = group->workers->connect, .addr = &ep->at.addr, .export = ep->at.export,
 		.role = dstb_endpoint_role(ep), .connections = group->opts->connections,
 		.io_timeout_ms = &group->settings->of[DST_SET_IO_TIMEOUT_MS],
 		.patient = &ep->patient, .metadata = group->opts->use != DSTB_USE_RAW,

@@ -32,6 +32,7 @@
 #define LONG_TRANSFER	SZ_32K		/* bytes in a socket */
 #define MAX_IO_OPT	(16U << 20)	/* bytes */
 #define MAX_DRAIN	(4 * HZ)	/* for the last packets. ARP keeps a packet for 3 s */
+#define REKEY_MARGIN	(64ULL << 30)	/* bytes, while the commands do not end in time for new keys */
 #define DRAIN_POLL_MS	10		/* a closed socket reports no events */
 
 static void close_queues(struct dstb_session *session)
@@ -40,6 +41,7 @@ static void close_queues(struct dstb_session *session)
 
 	set_bit(0, &session->broken);
 	synchronize_rcu();
+	guard(mutex)(&session->socket_lock);
 	for (i = 0; i < session->nr_open; i++)
 		dstb_queue_close(session->queues[i]);
 	if (!session->closed_at)
@@ -119,13 +121,16 @@ static u32 time_since_progress(const struct tcp_sock *tp)
  * On a full link, a large write can take seconds, and the PINGs wait behind it. The target is not
  * silent while its TCP acknowledges such data.
  */
-static void note_transfer(struct dstb_session *session, struct dstb_conn *conn)
+static void note_transfer(struct dstb_session *session, struct dstb_queue *queue)
 {
+	struct dstb_conn *conn = &queue->conn;
 	const struct tcp_sock *tp;
 	unsigned long acked;
 
-	guard(rcu)(); /* keeps the socket open, unless the session is broken */
-	if (READ_ONCE(session->broken) || !sk_is_tcp(conn->sock->sk))
+	guard(rcu)(); /* keeps the socket open, unless the session is broken or the queue held */
+	/* pairs with dstb_queue_resume() */
+	if (smp_load_acquire(&queue->held) || READ_ONCE(session->broken) ||
+	    !sk_is_tcp(conn->sock->sk))
 		return;
 	tp = tcp_sk(conn->sock->sk);
 	if (!data_race(tp->packets_out) || /* a wrong answer only delays a timeout */
@@ -146,9 +151,12 @@ static void tick_fn(struct work_struct *work)
 	u32 timeout_ms = READ_ONCE(*session->config.io_timeout_ms) ?: IO_TIMEOUT_MS;
 	bool pings = session->config.lease ||
 		     READ_ONCE(session->config.client->failover_ms);
+	u64 keyed = dstb_session_keyed_bytes(session);
 
 	if (READ_ONCE(session->broken))
 		return;
+	if (keyed > dstb_rekey_bytes)
+		queue_work(session->config.wq, &session->renew_work);
 	if (READ_ONCE(*session->config.patient))
 		timeout_ms = max(timeout_ms, DSTB_HUNG_MS);
 	/* The primary has its own timeouts. A new session would wait for the same request. */
@@ -158,13 +166,13 @@ static void tick_fn(struct work_struct *work)
 		struct dstb_queue *queue = session->queues[i];
 		const char *why;
 
-		note_transfer(session, &queue->conn);
+		note_transfer(session, queue);
 		why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
-		if (!why && READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
+		if (!why && keyed > dstb_rekey_bytes + REKEY_MARGIN)
 			why = "the encryption needs new keys";
-		if (!i && *session->key &&
-		    !dstb_key_find(session->config.client->net, session->key, session->secret_id,
-				   NULL))
+		if (!i && *session->addr.key &&
+		    !dstb_key_find(session->config.client->net, session->addr.key,
+				   session->secret_id, NULL))
 			why = "its key was removed or replaced";
 		if (why) {
 			dstb_conn_fail(&queue->conn, "%s", why);
@@ -261,10 +269,7 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 			return -EPROTO;
 		}
 	}
-	/* Remove the timeouts of the handshake. The data path never waits for the peer. */
-	sock->sk->sk_rcvtimeo = MAX_SCHEDULE_TIMEOUT;
-	sock->sk->sk_sndtimeo = MAX_SCHEDULE_TIMEOUT;
-	dstb_conn_start(&queue->conn, sock);
+	dstb_queue_connect(queue, sock);
 	return 0;
 }
 
@@ -309,8 +314,8 @@ static void note_secret(struct dstb_session *session)
 {
 	struct dstb_secret secret;
 
-	strscpy(session->key, session->config.addr->key);
-	if (*session->key && dstb_key_find(session->config.client->net, session->key, 0, &secret))
+	if (*session->addr.key &&
+	    dstb_key_find(session->config.client->net, session->addr.key, 0, &secret))
 		session->secret_id = secret.id;
 	memzero_explicit(&secret, sizeof(secret));
 }
@@ -336,7 +341,6 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 {
 	u32 wanted = cfg->connections ?: default_connections(), i;
 	unsigned long end = jiffies + msecs_to_jiffies(OPEN_MS);
-	struct dst_wire_welcome w;
 	struct dstb_session *session;
 	struct socket *sock;
 	int err;
@@ -345,20 +349,27 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	if (!session)
 		return ERR_PTR(-ENOMEM);
 	session->config = *cfg;
+	session->addr = *cfg->addr;
+	strscpy(session->export, cfg->export, sizeof(session->export));
+	session->config.addr = &session->addr;
+	session->config.export = session->export;
 	session->heard = jiffies;
+	mutex_init(&session->socket_lock);
+	INIT_WORK(&session->renew_work, dstb_session_renew_fn);
 	INIT_WORK(&session->fail_work, fail_work_fn);
 	INIT_DELAYED_WORK(&session->requeue_work, requeue_work_fn);
 	INIT_DELAYED_WORK(&session->tick, tick_fn);
 	/* Handle a broken connection only after all connections are open. */
 	disable_work(&session->fail_work);
+	disable_work(&session->renew_work);
 
 	note_secret(session);
-	sock = dstb_handshake(cfg, 0, wanted, 0, &w, &session->encryption, errmsg);
+	sock = dstb_handshake(cfg, 0, wanted, 0, &session->welcome, &session->encryption, errmsg);
 	if (IS_ERR(sock)) {
 		kfree(session);
 		return ERR_CAST(sock);
 	}
-	apply_grant(session, &w, wanted);
+	apply_grant(session, &session->welcome, wanted);
 	dstb_transport_get_own(sock, &session->own);
 	if (sk_is_tcp(sock->sk))
 		session->first_trip_ns = (u64)tcp_min_rtt(tcp_sk(sock->sk)) * NSEC_PER_USEC + 1;
@@ -373,6 +384,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		dstb_session_close(session, true);
 		return ERR_PTR(err);
 	}
+	enable_work(&session->renew_work);
 	enable_work(&session->fail_work);
 	for (i = 0; i < session->nr_queues; i++)
 		if (READ_ONCE(session->queues[i]->conn.broken))
@@ -414,6 +426,7 @@ void dstb_session_close(struct dstb_session *session, bool idle)
 {
 	u32 i;
 
+	disable_work_sync(&session->renew_work);
 	disable_delayed_work_sync(&session->tick);
 	/* The target closes its end after BYE, which must not count as a failure. */
 	disable_work_sync(&session->fail_work);

@@ -82,7 +82,7 @@ extern bool dstb_target_no_pages;
 /* New connections behave as on a kernel that was built without TLS. */
 extern bool dstb_fault_no_records;
 
-/* An encrypted connection is replaced after so many bytes. Tests lower this. */
+/* An encrypted connection gets new keys after so many bytes. Tests lower this. */
 extern u64 dstb_rekey_bytes;
 
 DECLARE_STATIC_KEY_FALSE(dstb_fault_used);

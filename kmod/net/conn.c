@@ -619,7 +619,8 @@ int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 /**
  * dstb_conn_start() - attach a connected socket, and start to receive
  * @conn:	the connection
- * @sock:	the socket; the connection owns it from now on
+ * @sock:	the socket; the connection owns it from now on. Another one that it has is released,
+ *		and must be idle, and stopped
  *
  * Context: process, may sleep.
  */
@@ -627,8 +628,12 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 {
 	struct sock *sk = sock->sk;
 
+	guard(mutex)(&conn->tx_lock);
+	if (conn->sock != sock)
+		dstb_transport_release(conn->sock);
 	conn->sock = sock;
-	conn->rx_stamp = jiffies;
+	WRITE_ONCE(conn->rx_stamp, jiffies);
+	WRITE_ONCE(conn->tls_bytes, 0);
 	conn->rx_held = false;
 	conn->may_lend = !conn->ops->never_lend && dstb_transport_may_lend(sock);
 	if (sk->sk_protocol != IPPROTO_TCP || !sock->ops->read_sock)
