@@ -1,13 +1,14 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
-# DST, with default settings. dst-off.sh adds ${settings[@]}.
+# DST, with default settings. dst-off.sh and dst-clear.sh set ${settings[@]} and $encryption.
 modprobe -a dstblk dm-zero
 dev=/dev/dst/v
+dstctl key create k > /dev/null
 
 # exported DISK: exports the disk on the other machine, and sets $url
 exported() {
-	port=$((port + 1)) url=dst://$there:$port/e$port
-	far dstctl export add "e$port" "$1" --listen "dst://$there:$port" --allow any > /dev/null
+	port=$((port + 1)) url="dst://$there:$port/e$port?key=k"
+	far dstctl export add "e$port" "$1" --listen "dst://$there:$port" --allow key:k --encryption "${encryption:-on}" > /dev/null
 }
 create_unwritten() { dstctl volume create v --overwrite "${settings[@]}" --policy "$@" > /dev/null; }
 # The peers have no unwritten space, and only the situations first-hour and new-volume are about it.
@@ -118,7 +119,7 @@ make_hosts() {
 	export DST_SSH='sh /run/enter'
 }
 pooled() {
-	local allow=(--allow 192.0.2.0/24 --allow 198.51.100.0/24)
+	local allow=(--allow 192.0.2.0/24 --allow 198.51.100.0/24 --encryption "${encryption:-on}")
 	[ -e /run/gamma.pid ] || make_hosts
 	echo "2 add $((1 << 21)) 1" > /sys/module/simdisk/parameters/command
 	echo "2 delay 100 100" > /sys/module/simdisk/parameters/command

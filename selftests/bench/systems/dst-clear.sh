@@ -1,0 +1,6 @@
+# shellcheck shell=bash disable=SC2034
+# SPDX-License-Identifier: GPL-2.0
+# DST without encryption.
+encryption=off
+# shellcheck source=selftests/bench/systems/dst.sh
+. /x/bench/systems/dst.sh
