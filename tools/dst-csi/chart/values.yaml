@@ -19,7 +19,7 @@ existingSecret: ""
 # A release, such as "1.1". Once all machines run it, each volume gets the newest format that it knows.
 # That can't be undone.
 volumeFormat: "1.0"
-# Runs tlshd beside each agent. Pools with --tls need it on all machines.
+# Runs tlshd beside each agent. Only pools with --tls need it: the traffic is encrypted without it.
 tlshd: false
 
 storageClass:
