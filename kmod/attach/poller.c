@@ -160,6 +160,7 @@ static void store_fork(struct dstb_watched *w, s64 silence)
 	    (w->store_time && jiffies - w->store_time < DSTB_READ_AGAIN))
 		return;
 	w->store_time = jiffies ?: 1;
+	WRITE_ONCE(poller->client.silence_ms, poller->client.failover_ms);
 	WRITE_ONCE(poller->client.bye_flags, DST_WIRE_F_RELEASE);
 	if (!reopen(w, DSTB_OPEN_IF_SILENT, &errmsg))
 		dstb_super_store_fork(w->ep, fork);

@@ -82,7 +82,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	h->features = cpu_to_le32(wanted_features(cfg));
 	h->hello_flags = conn ? 0 : cfg->flags;
 	h->term = cpu_to_le64(READ_ONCE(cfg->client->term));
-	h->failover_ms = cpu_to_le32(cfg->client->silence_ms);
+	h->failover_ms = cpu_to_le32(READ_ONCE(cfg->client->silence_ms));
 	h->release = cpu_to_le32(dstb_release());
 	if (cfg->probe)
 		h->hello_flags = DST_WIRE_HELLO_PROBE;

@@ -128,7 +128,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 		return ERR_PTR(-ENOMEM);
 	session_request_fill(&ls->req, client, role, flags);
 	client->fill_stacking(client, hello);
-	hello->failover_ms = cpu_to_le32(client->silence_ms);
+	hello->failover_ms = cpu_to_le32(READ_ONCE(client->silence_ms));
 	ls->client = (void *)client;
 	ls->leave = leave;
 	ls->arg = arg;

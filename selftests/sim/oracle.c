@@ -335,6 +335,8 @@ static void watch_limits(unsigned int m)
 
 	if (!misleading)
 		return;
+	if (volume.status.in_sync && !(volume.status.in_sync & ~set.forked))
+		accept_loss("a forced start has fenced the primary, and is its successor");
 	if (assembles && (maybe_ruined || volume_members() & ~misleading & ~healthy(m) ||
 			  set.ruined & volume_members() & ~misleading || count(misleading) > 1))
 		accept_loss("an assembly finds a rolled back or forked disk, and misses others");
