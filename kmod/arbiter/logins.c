@@ -397,7 +397,7 @@ static u32 find_grant(const struct dstb_login *login, const struct dstb_arbiter 
 		if (!dstb_session_request_is_from(&login->req, &grant->ident,
 						  &grant->peer, grant->right) ||
 		    index >= grant->nr_conns || grant->joined >> index & 1 ||
-		    login->hello.role != grant->held.role)
+		    login->hello.role != grant->held.role || login->peer.mark != grant->peer.mark)
 			break;
 		*found = grant;
 		return DST_WIRE_OK;
