@@ -17,6 +17,15 @@ key() {
 	defer rm -f "/etc/dst/keys/test-$1"
 }
 
+# meddling [TRICK...]: starts the relay "meddler". Its output is the file $seen. The test fails if the relay sees $private.
+private="DST private"
+meddling() {
+	seen=$BATS_TEST_TMPDIR/seen
+	background "$protocol/meddler" "$private" "$@" > "$seen" 2>&1
+	retry 10 grep -q listening "$seen"
+	defer not grep -m 9 -E '^broken|Error' "$seen"
+}
+
 # openssl says this although it needs -key for the certificate's own key.
 warning_allow 'Not using -key or -newkey for signing'
 

@@ -25,8 +25,10 @@ service() {
 }
 # identity NAME: prints the name that the key test-NAME has in TLS and in the keyring
 identity() { dstctl key load --json | jq -r ".[] | select(.name == \"test-$1\") | \"dst:\(.name):\(.checksum):\""; }
-# encrypted HOST: its connections to exports have TLS
+# encrypted HOST: its connections to exports have TLS records
 encrypted() { in_ns "$1" ss -tiH state established "dport = :7700" | grep -q "tcp-ulp-tls version: 1.3 .* rxconf: sw txconf: sw"; }
+# protected HOW: the link of the volume v has that encryption
+protected() { node_is v 0 encryption "$1" && encrypted init; }
 far_field() { ns=far dst export show e --json | jq -r ".$1"; }
 # denied REGEX ADDRESS: a volume over that node must be refused, and both ends must say why
 denied() {
@@ -91,7 +93,24 @@ denied() {
 	certificate peer peer.example
 	service init
 	exported e "$(disk a 8)" --tls --allow key:test-a --allow cert:peer.example
-	conforms 127.0.0.1 e --only T8,T9,T10,T61,T62,T63,T65 --tls --key /etc/dst/keys/test-a --certificate peer.pem --private-key key
+	exported other "$(disk b 8)" --allow key:test-a
+	conforms 127.0.0.1 e --only T8,T9,T10,T61,T62,T63,T65,T71,T73 --tls --key /etc/dst/keys/test-a --other-export other \
+		--certificate peer.pem --private-key key
+}
+
+@test "the records of this kernel follow the protocol's rules" {
+	key a
+	exported e "$(disk a 8)" --allow key:test-a
+	conforms 127.0.0.1 e --only T76,T77 --key /etc/dst/keys/test-a
+}
+
+# Protocol: I31
+@test "a forged ETLS does not lead to a session with TLS" {
+	key a
+	service init
+	exported e "$(disk a 8)" --allow key:test-a,nat
+	meddling reject-47
+	refused "has not asked for TLS" dstctl volume create v --raw "dst://127.0.0.1:7701/e?key=test-a"
 }
 
 @test "a container gets only the derived key from the keyring, and that opens no export" {
@@ -121,15 +140,15 @@ switches_tls() {
 	refused "tlshd does not run" "${@:2}" --tls
 	service init
 	history_start /dev/dst/v --size 1M
-	not encrypted init
+	protected on
 	"${@:2}" --tls
-	retry 20 encrypted init
+	retry 20 protected tls
 	history_goes_on 20
-	# A connection keeps its TLS. The next one has none.
+	# A connection keeps its TLS. The next one has the encryption of DST.
 	"${@:2}" --no-tls
 	kill_connections init 7700
 	writes $((2 << 20))
-	not encrypted init
+	protected on
 	history_stop
 	history_check
 }
@@ -159,7 +178,7 @@ switches_tls() {
 @test "a secret is replaced under TLS, and a reconnect works at each step" {
 	local old new name
 	secrets() { printf '%s\n' "${@:2}" > /etc/dst/keys/test-a && ns=$1 dst key load; }
-	reconnects() { kill_connections init 7700 && writes 0 && encrypted init; }
+	reconnects() { kill_connections init 7700 && writes 0 && protected tls; }
 	far
 	key a
 	service far
@@ -312,6 +331,7 @@ on_machine() {
 	dstctl volume stop v --force
 }
 
+# Protocol: I31
 @test "MPTCP with a key: if one of two links is cut, requests go on over the other one, without a reconnect" {
 	policies linear
 	netns near far
@@ -328,6 +348,7 @@ on_machine() {
 	ns=near volume v --policy linear --connections 1 "dst://$(address far near)/e?key=test-a"
 	ns=near stop v
 	ns=near volume v --policy linear --overwrite --connections 1 "dst+mptcp://$(address far near)/e?key=test-a"
+	equal encryption "$(far_field 'sessions[0].encryption')" mptcp
 	local session
 	session=$(far_field 'sessions[0].id')
 	retry 10 eval '[ "$(connections near 7700)" = 2 ]'

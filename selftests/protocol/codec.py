@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
 """The messages of docs/dev/protocol.md. This file follows that text, and shares no code with DST."""
+import os
 import struct
 from types import SimpleNamespace
 
 HELLO, WELCOME, REJECT, READ, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING, BYE, SUSPENDING, STARTTLS, AUTH, CHALLENGE, FORGET = range(1, 16)
+ENCRYPT = 16
 REPLY, FUA, NOUNMAP, RELEASE, HAND_OVER, READY, ORDERED, BARRIER, COMPARE, RECENT = (1 << bit for bit in range(10))
 WRITER, READER, SHARED, FORWARD = range(4)
 TAKEOVER, PROBE, IF_OLDER, IF_SILENT, STANDBY, IF_LAST = (1 << bit for bit in range(6))
@@ -14,6 +16,8 @@ OK, EIO, ENOSPC, ENOTSUPP, EROFS, EINVAL, ETIMEDOUT, ENOMEM, EBADCRC, ECANCELED 
 ENOENT, EBUSY, EVERSION, ELOOP, ELIMIT, ESESSION, EPROTO, EGONE, EFENCED, ESUSPENDED = range(32, 42)
 EACCES, ENOTPRIMARY, ERESTARTED, EKEY, ETLS = range(43, 48)
 MAGIC, HEADER_BYTES, RELEASED = 0x57545344, 48, 0xFFFFFFFF
+MARK, MARK_ENCRYPT, MARK_OFF, MARK_UNAVAILABLE, MARK_MPTCP = b"DSTmark", 1, 2, 3, 4
+RECORD_HEAD, MAX_TEXT, APPLICATION_DATA = 5, 1 << 14, 23
 
 
 class Broken(Exception):
@@ -97,7 +101,26 @@ def decode(head):
 def payload_bytes(msg):
     if msg.flags & REPLY:
         return msg.length if msg.op == READ else 0
-    return msg.length if msg.op in (AUTH, CHALLENGE, HELLO, WELCOME, REJECT, WRITE) else 0
+    return msg.length if msg.op in (AUTH, CHALLENGE, ENCRYPT, HELLO, WELCOME, REJECT, WRITE) else 0
+
+
+def new_nonce(mark=None):
+    return os.urandom(32) if mark is None else os.urandom(24) + MARK + bytes([mark])
+
+
+def mark_of(nonce):
+    return nonce[31] if nonce[24:31] == MARK else None
+
+
+def record_size(data):
+    """Returns the bytes of the first record. That is more than len(data) if its header is not complete."""
+    return RECORD_HEAD + int.from_bytes(data[3:RECORD_HEAD])
+
+
+def changed(data, at):
+    data = bytearray(data)
+    data[at] ^= 1
+    return bytes(data)
 
 
 def window_bytes(msg):

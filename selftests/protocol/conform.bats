@@ -5,7 +5,9 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/protocol
 
-# all_rules kernel|serve
+export BATS_TEST_TIMEOUT=240
+
+# all_rules kernel|serve [OPTION...]
 all_rules() {
 	local hook=("$BATS_TEST_DIRNAME/hook" "$1" "$BATS_TEST_TMPDIR")
 	modprobe -a dm_delay dm_flakey
@@ -15,14 +17,22 @@ all_rules() {
 	"${hook[@]}" start
 	defer "${hook[@]}" stop
 	defer "${hook[@]}" release
-	# The other tests of this file, and keys.bats, have the skipped ones.
-	skips="T1 T11 T8 T9 T10 T58 T59 T59 T2 T60 T61 T62 T63 T64 T64 T64 T64 T65" \
-		conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 ||
-		{ tail "$BATS_TEST_TMPDIR/log"; return 1; }
+	conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 "${@:2}" || { tail "$BATS_TEST_TMPDIR/log"; return 1; }
+}
+# The other tests of this file, and keys.bats, have the skipped ones.
+without_key() {
+	skips="T1 T11 T8 T9 T10 T58 T59 T59 T2 T60 T61 T62 T63 T64 T64 T64 T64 T65 T71 T72 T72 T73 T74 T75 T59 T2 T76 T77 T77 T77 T77 T78" all_rules "$1"
+}
+encrypted() {
+	key a
+	KEY=test-a skips="T1 T11 T7 T8 T9 T10 T60 T63 T64 T64 T73" all_rules "$1" --key /etc/dst/keys/test-a --encrypt
 }
 
-@test "the kernel's target follows the rules" { all_rules kernel; }
-@test "dst-serve follows the rules" { all_rules serve; }
+@test "the kernel's target follows the rules" { without_key kernel; }
+@test "dst-serve follows the rules" { without_key serve; }
+@test "the kernel's target follows the rules with encryption" { encrypted kernel; }
+@test "dst-serve follows the rules with encryption" { encrypted serve; }
+@test "the encryption of conform gives the published vectors" { "$protocol/vectors"; }
 
 @test "both targets answer the example HELLO with the example WELCOME, here on a UNIX socket" {
 	local target address
@@ -51,4 +61,14 @@ all_rules() {
 	target=serve exported e "$(disk a 8)" --tls --allow key:k --allow cert:peer.example \
 		--keys keys --ca ca.pem --certificate target.pem --private-key key
 	conforms 127.0.0.1 e --only T8,T9,T10,T61,T62,T63,T65 --tls --key keys/k --certificate peer.pem --private-key key
+}
+
+@test "dst-serve marks no nonce with TLS, and refuses TLS that it has not asked for" {
+	key a
+	cat > "$BATS_TEST_TMPDIR/config" <<-END
+		{"exports": [{"name": "e", "device": "$(disk a 8)", "listen": ["127.0.0.1"], "allow": ["key:test-a"], "tls": true},
+			{"name": "other", "device": "$(disk b 8)", "listen": ["127.0.0.1"], "allow": ["key:test-a"]}]}
+	END
+	serving other --config "$BATS_TEST_TMPDIR/config"
+	conforms 127.0.0.1 e --only T71,T73 --tls --key /etc/dst/keys/test-a --other-export other
 }

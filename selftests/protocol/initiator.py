@@ -13,11 +13,15 @@ PATIENCE = 20   # seconds for a message that must come
 AT_ONCE = 3     # seconds for what happens "at once". All timeouts of a target are longer
 QUIET = 1       # seconds without a message that must not come
 BLOCK = 4096
-UNDO = {"hold": "release", "fail": "release", "suspend": "resume"}
+UNDO = {"hold": "release", "fail": "release", "clear": "encrypt", "suspend": "resume"}
 
 
 class Skip(Exception):
     """The test needs something that the command line does not give."""
+
+
+class TurnedAway(Broken):
+    """The target has sent REJECT, or closed the connection, instead of the answer that a test wants."""
 
 
 def random_id():
@@ -34,6 +38,7 @@ class Connection:
     def __init__(self, sock):
         self.sock, self.input, self.hello, self.welcome = sock, b"", None, None
         self.tls, self.key, self.auth, self.challenge, self.proof = False, None, None, None, b""
+        self.noise, self.sending, self.receiving, self.records = None, None, None, b""
 
     def ends(self):
         if self.sock.family not in (socket.AF_INET, socket.AF_INET6):
@@ -41,10 +46,16 @@ class Connection:
         return {**end_of("initiator", self.sock.getsockname()), **end_of("target", self.sock.getpeername())}
 
     def send(self, data):
+        self.send_raw(self.sending.seal_all(data) if self.sending else data)
+
+    def send_raw(self, data, pause_at=0):
         """If the target has closed the connection, the next receive() tells."""
         self.sock.settimeout(PATIENCE)
         try:
-            self.sock.sendall(data)
+            if pause_at:
+                self.sock.sendall(data[:pause_at])
+                time.sleep(0.01)
+            self.sock.sendall(data[pause_at:])
         except ConnectionError:
             pass
 
@@ -58,9 +69,17 @@ class Connection:
             except OSError:
                 return False
             if not data:
+                expect(self.receiving is None or self.records[:1] in (b"", bytes([APPLICATION_DATA])), "the last bytes are no record")
                 return False
-            self.input += data
+            self.input += self._decrypt(data) if self.receiving else data
         return True
+
+    def _decrypt(self, data):
+        self.records, text = self.records + data, b""
+        while len(self.records) >= (size := record_size(self.records)):
+            text += self.receiving.open(self.records[:size])
+            self.records = self.records[size:]
+        return text
 
     def receive(self, seconds=PATIENCE):
         """Returns a message, or None if the target has closed the connection. Raises TimeoutError."""
@@ -92,14 +111,16 @@ class Connection:
         expect(not is_reply or msg.status < 32, f"status of a reply: {msg}")
         expect(not is_reply or not msg.status or not msg.length, f"payload after an error: {msg}")
         expect(msg.op != WELCOME or msg.length == WELCOME_BODY.size, f"length of WELCOME: {msg}")
-        expect(msg.op != CHALLENGE or msg.length == CHALLENGE_BODY.size, f"length of CHALLENGE: {msg}")
+        expect(msg.op != CHALLENGE or msg.length in (CHALLENGE_BODY.size, CHALLENGE_BODY.size + 48), f"length of CHALLENGE: {msg}")
         expect(msg.op != REJECT or (msg.status and msg.length <= 200), f"invalid REJECT: {msg}")
 
     def gets(self, op, status=OK, seconds=PATIENCE):
         msg = self.receive(seconds)
-        expect(msg, f"wanted opcode {op} with status {status}, but the target closed the connection")
-        expect((msg.op, msg.status) == (op, status),
-               f"wanted opcode {op} with status {status}, got {msg.op} with {msg.status}: {msg.payload[:200 * (msg.op == REJECT)]}")
+        if not msg:
+            raise TurnedAway(f"wanted opcode {op} with status {status}, but the target closed the connection")
+        if (msg.op, msg.status) != (op, status):
+            kind, text = (TurnedAway, msg.payload) if msg.op == REJECT else (Broken, b"")
+            raise kind(f"wanted opcode {op} with status {status}, got {msg.op} with {msg.status}: {text}")
         return msg
 
     def is_quiet(self):
@@ -118,11 +139,30 @@ class Connection:
             raise Broken("the target keeps the connection open") from None
         self.sock.close()
 
-    def challenged(self):
-        """Verifies the proof of the target, and computes that for HELLO."""
-        self.challenge = CHALLENGE_BODY.unpack(self.gets(CHALLENGE).payload)
+    def challenged(self, answer=True):
+        """Verifies the proof of the target, and computes that for HELLO. With `answer`, sends ENCRYPT if that is due."""
+        payload = self.gets(CHALLENGE).payload
+        proven, noise = payload[:CHALLENGE_BODY.size], payload[CHALLENGE_BODY.size:]
+        self.challenge = SimpleNamespace(**vars(CHALLENGE_BODY.unpack(proven)), noise=noise)
         expect(self.challenge.proof == self.key.hmac(b"T", self.auth, self.challenge.nonce), "the proof of the target is wrong")
         self.proof = self.key.hmac(b"I", self.auth, self.challenge.nonce)
+        expect(bool(noise) == (mark_of(self.challenge.nonce) == MARK_ENCRYPT), "the length of CHALLENGE does not fit its mark")
+        if noise:
+            from cipher import Noise  # This takes long under emulation, and most runs don't need it.
+            self.noise = Noise(self.key.hmac(b"noise"), self.auth + proven)
+            self.noise.read(noise)
+        return self.encrypted() if answer else self
+
+    def begin_records(self):
+        """Returns the payload for ENCRYPT."""
+        from cipher import Records
+        message = self.noise.write()
+        self.receiving, self.sending = map(Records, self.noise.split())
+        return message
+
+    def encrypted(self):
+        if self.noise:
+            self.send_raw(encode(ENCRYPT, self.begin_records()))
         return self
 
     def welcomed(self):
@@ -232,11 +272,12 @@ class Target:
         return self.start_tls(PSK, **where) if self.options.tls else self.connect(**where)
 
     def auth(self, on=None, using=None, header={}, more=b"", **fields):
-        """Sends an AUTH for the Key `using`."""
+        """Sends an AUTH for the Key `using`. The field "mark" is that of its nonce, or None."""
         self.needs("key")
+        nonce = new_nonce(fields.pop("mark", MARK_ENCRYPT if self.options.encrypt else None))
         conn = on or self.stream()
         conn.key = key = using or self.key
-        conn.auth = AUTH_BODY.pack(**{"nonce": os.urandom(32), "key": key.name.encode(), "export": self.options.export.encode(),
+        conn.auth = AUTH_BODY.pack(**{"nonce": nonce, "key": key.name.encode(), "export": self.options.export.encode(),
                                       "secret_id": key.id, "tls": conn.tls, **conn.ends(), **fields})
         conn.send(encode(AUTH, conn.auth + more, **header))
         return conn
@@ -244,7 +285,9 @@ class Target:
     def dial(self, source=None):
         """Returns a connection on which HELLO is due."""
         if self.key:
-            return self.auth(self.stream(source=source)).challenged()
+            conn = self.auth(self.stream(source=source)).challenged()
+            expect(conn.sending or conn.tls or not self.options.encrypt, "the target does not encrypt")
+            return conn
         return self.start_tls(X509, source=source) if self.options.certificate else self.connect(source)
 
     def identity(self, **fields):
@@ -280,18 +323,18 @@ class Target:
         conn.is_quiet()
         return data
 
-    def attempt(self, seconds=PATIENCE, **fields):
+    def attempt(self, seconds=PATIENCE, dial=None, **fields):
         """Tries for that long to open a session with a target that may be away. Returns its connection, or None."""
         end = time.monotonic() + seconds
         while (left := end - time.monotonic()) > 0:
             try:
-                conn = self.hello(**fields)
+                conn = self.hello(on=dial and dial(), **fields)
                 msg = conn.receive(left)
                 if msg and msg.op == WELCOME:
                     conn.welcome = WELCOME_BODY.unpack(msg.payload)
                     return conn
                 conn.sock.close()
-            except OSError:
+            except (OSError, TurnedAway):
                 pass
             time.sleep(0.5)
         return None

@@ -1,11 +1,20 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Both targets and the kernel's initiator follow the section "Keys" of docs/dev/protocol.md. net/tls.bats has what needs TLS.
+# Both targets and the kernel's initiator follow the sections "Keys" and "Encryption" of docs/dev/protocol.md.
+# net/tls.bats has what needs TLS.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/protocol
 
+export BATS_TEST_TIMEOUT=240
+
 node='dst://127.0.0.1/e?key=test-a'
+mark=4453546d61726b	# "DSTmark"
+
+without_records() {
+	defer eval "echo 0 > /sys/kernel/debug/dst/no_records"
+	echo 1 > /sys/kernel/debug/dst/no_records
+}
 
 # Each target is the other one's other target. Both listen with IPv6, and so see IPv4 as mapped addresses.
 @test "both targets follow the rules for keys" {
@@ -23,6 +32,8 @@ node='dst://127.0.0.1/e?key=test-a'
 		conforms "$host:7700" "${rules[@]}" --other-target "$host:7701"
 		conforms "$host:7701" "${rules[@]}" --other-target "$host:7700"
 	done
+	conforms "$host:7700" "${rules[@]}" --other-target "$host:7701" --encrypt
+	conforms "$host:7701" "${rules[@]}" --other-target "$host:7700" --encrypt
 }
 
 @test "a live relay gets no session from either target, unless the key's own entry accepts NAT" {
@@ -90,7 +101,70 @@ posing() {
 	answers right
 	refused "connection lost" dstctl volume create v --raw "$node"
 	equal "other messages than AUTH" "$(grep -v ^auth "$seen" | xargs)" "listening proven"
-	equal "repeated parts of nonces" "$(grep -oE '[0-9a-f]{16}' "$seen" | sort | uniq -d)" ""
+	equal "repeated parts of nonces" "$(grep -oE '[0-9a-f]{16}' "$seen" | sort | uniq -d)" "${mark}01"
+}
+
+# Protocol: I31
+@test "the initiator marks its nonce, and says if its kernel can't encrypt" {
+	key a
+	posing 4
+	refused posed dstctl volume create v --raw "$node"
+	without_records
+	refused posed dstctl volume create v --raw "$node"
+	equal marks "$(awk '/^auth/ { print $6 }' "$seen" | uniq | xargs)" "${mark}01 ${mark}03"
+}
+
+# Protocol: T72
+@test "a target whose kernel can't encrypt answers with the mark UNAVAILABLE" {
+	key a
+	exported e "$(disk e 8)" --allow key:test-a
+	without_records
+	PYTHONPATH=$protocol python3 -B -c "
+from initiator import *
+t = Target(SimpleNamespace(address='127.0.0.1', export='e', key='/etc/dst/keys/test-a', tls=False, encrypt=True))
+assert mark_of(t.open(on=t.auth().challenged()).challenge.nonce) == MARK_UNAVAILABLE"
+}
+
+# Protocol: I33 I34 I35
+@test "the initiator takes an unknown mark for ENCRYPT, and uses only records of application data" {
+	local how
+	key a
+	posing mark-1
+	for how in mark-1 mark-0 mark-9; do
+		answers $how
+		refused "data was changed" dstctl volume create v --raw "$node"
+	done
+	equal "other messages than AUTH" "$(grep -v ^auth "$seen")" listening
+	for how in mark-1-23 mark-9-23; do
+		answers $how
+		refused posed dstctl volume create v --raw "$node"
+	done
+	for how in mark-1-21 mark-1-22; do
+		answers $how
+		refused "connection lost" dstctl volume create v --raw "$node"
+	done
+	equal "other messages than AUTH" "$(grep -v ^auth "$seen" | uniq | xargs)" "listening proven in a record"
+}
+
+# Protocol: I36
+@test "an encrypted session ends after too many bytes, sent or received" {
+	local session transfer data=$BATS_TEST_TMPDIR/data
+	current() { dstctl export show e --json | jq -r '.sessions[] | select(.encryption == "on").id'; }
+	replaced() { [[ $(current) != @($session|) ]]; }
+	key a
+	exported e "$(disk e 8)" --allow key:test-a
+	numbered "$data" 4
+	equal limit "$(< /sys/kernel/debug/dst/rekey_bytes)" $((256 << 30))
+	defer eval "echo $((256 << 30)) > /sys/kernel/debug/dst/rekey_bytes"
+	echo $((3 << 20)) > /sys/kernel/debug/dst/rekey_bytes
+	volume v --raw --connections 1 "$node"
+	for transfer in put got; do
+		session=$(current)
+		sleep 10
+		equal "an idle session" "$(current)" "$session"
+		raw=1 $transfer "$data" /dev/dst/v
+		retry 10 replaced
+	done
 }
 
 # Protocol: I29

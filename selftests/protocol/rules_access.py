@@ -68,10 +68,6 @@ def no_ticket(t):
 
 # ---- keys
 
-def changed(data, at):
-    return data[:at] + bytes([data[at] ^ 1]) + data[at + 1:]
-
-
 def replayed(t, old):
     """Resets a connection, and sends the same AUTH on a new one with the same addresses and ports."""
     where = dict(zip(("source", "port"), old.sock.getsockname())) if old.ends() else {}
@@ -81,13 +77,14 @@ def replayed(t, old):
 
 
 @rule("T58")
-def new_nonce(t):
-    """the same AUTH gets a nonce that is new in each part"""
+def nonces(t):
+    """the same AUTH gets a nonce that is new in each part, except for its mark"""
     conn, parts = t.auth().challenged(), set()
+    wanted = 4 if mark_of(conn.challenge.nonce) is None else 3
     for _ in range(3):
         conn = replayed(t, conn)
-        parts.update(struct.unpack("4Q", conn.challenge.nonce))
-    expect(len(parts) == 12, f"the nonces repeat: {parts}")
+        parts.update(struct.unpack("4Q", conn.challenge.nonce)[:wanted])
+    expect(len(parts) == 3 * wanted, f"the nonces repeat: {parts}")
 
 
 @rule("T59")
