@@ -11,8 +11,10 @@
 #define START_READ_ONLY	2
 #define START_FEW	4
 #define START_KEYED	8
+#define START_MARKED	16
 
 #define MAX_DATA	8192	/* bytes of one command */
+#define MAX_SENT	(2 * MAX_TEXT)	/* of one message in its records */
 #define HOLD		0x80	/* in a kind: the target gets no turn before the next event */
 
 /* The comments say what the arguments of struct event select. */
@@ -33,15 +35,20 @@ enum kind {
 	EV_CLOSE,
 	EV_TIME,	/* a: a time that matters. b: a little less or more */
 	EV_SUSPEND,	/* or resume */
-	EV_RIGHTS,	/* a: two bits for each peer. b: TLS. c: add or drop the key */
+	EV_RIGHTS,	/* a: two bits for each peer. b: TLS. c, d: switch the key, encryption */
 	EV_LOSE_CACHE,
 	EV_HANG,	/* from now on jobs wait for the next two events; or no longer */
 	EV_RUN_JOB,	/* a: which */
 	EV_REPORT_JOB,	/* a: which */
 	EV_AUTH,	/* a: the key. b: its fault. EV_HELLO and EV_JOIN send a right one */
 	EV_FORGE,	/* the next proof. a: zeroes, or either proof of the link */
+	EV_MARK,	/* a: of each later AUTH */
+	EV_ENCRYPT,	/* EV_HELLO and EV_JOIN send it if it is due */
+	EV_RECORD,	/* the form of the next one. a, b: a number. c: bits. d: enum form */
 	NR_KINDS,
 };
+
+enum form { PADDED, HALVES, CHANGED, OTHER_TYPE, SKIPS, REPEATS, CLEAR, NR_FORMS };
 
 struct event {
 	u8 kind;
@@ -52,10 +59,12 @@ struct event {
 /* What a peer has not sent yet. */
 static struct backlog {
 	size_t len;
-	u8 bytes[2 * (MAX_DATA + sizeof(struct dst_wire_hdr))];
+	u8 bytes[MAX_SENT];
 } backlogs[MAX_LINKS];
 
 static struct event damage, split;	/* for the next message, if the kind is not 0 */
+static struct event record;		/* likewise */
+static int mark;			/* for AUTH */
 static const u8 *forged;		/* the proof for the next HELLO, or NULL */
 static bool disk_hangs;
 
@@ -68,7 +77,7 @@ static struct link *link_new(u32 peer)
 
 	if (nr_links == MAX_LINKS)
 		return NULL;
-	*link = (struct link) { .peer = peer % NR_PEERS, .room = SIZE_MAX };
+	*link = (struct link) { .peer = peer % NR_PEERS, .room = SIZE_MAX, .mark = NO_MARK };
 	backlogs[nr_links++].len = 0;
 	target_accept(link);
 	return link;
@@ -87,7 +96,10 @@ static void send_backlog(struct link *link, size_t keep)
 	struct backlog *backlog = &backlogs[link - links];
 	ssize_t sent;
 
-	sent = link->fd < 0 ? 0 : send(link->fd, backlog->bytes, backlog->len - keep, MSG_NOSIGNAL);
+	if (link->fd < 0)
+		return;
+	/* send() is wrapped, for the target. */
+	sent = sendto(link->fd, backlog->bytes, backlog->len - keep, MSG_NOSIGNAL, NULL, 0);
 	if (sent <= 0)
 		return;
 	oracle_sent(link, backlog->bytes, sent);
@@ -95,10 +107,37 @@ static void send_backlog(struct link *link, size_t keep)
 	memmove(backlog->bytes, backlog->bytes + sent, backlog->len);
 }
 
+/* Puts @len bytes into records, as EV_RECORD has asked. Returns the size of the @result. */
+static size_t seal(struct cipher *cipher, u8 *result, const u8 *text, size_t len)
+{
+	enum form form = record.kind ? record.d % NR_FORMS : NR_FORMS;
+	size_t number = record.a | record.b << 8, size = 0, first = 0;
+
+	record.kind = 0;
+	if (form == CLEAR)
+		return (u8 *)mempcpy(result, text, len) - result;
+	if (form == HALVES) {
+		first = number % len;
+		size = record_seal(cipher, result, text, first, APPLICATION_DATA, 0);
+	}
+	cipher->number += (form == SKIPS) - (form == REPEATS);
+	size += record_seal(cipher, result + size, text + first, len - first,
+			    form == OTHER_TYPE ? record.c : APPLICATION_DATA,
+			    form == PADDED ? number % (MAX_TEXT + 1) : 0);
+	if (form == CHANGED)
+		result[number % size] ^= record.c;
+	return size;
+}
+
 static void send_bytes(struct link *link, const void *bytes, size_t len)
 {
 	struct backlog *backlog = &backlogs[link - links];
+	static u8 sealed[MAX_SENT];
 
+	if (len && link->seals) {
+		len = seal(&link->sealer, sealed, bytes, len);
+		bytes = sealed;
+	}
 	if (!len || backlog->len + len > sizeof(backlog->bytes))
 		return;
 	memcpy(backlog->bytes + backlog->len, bytes, len);
@@ -147,11 +186,21 @@ static void send_auth(struct link *link, const char *key, u8 fault)
 	struct dst_wire_auth auth = { .export = EXPORT, .ends = link->ends };
 	struct dstb_wire_msg msg = { .op = DST_WIRE_AUTH, .length = sizeof(auth) };
 
+	if (mark != NO_MARK)
+		dstb_nonce_mark(auth.nonce, mark);
 	strscpy(auth.key, key, sizeof(auth.key));
 	auth.secret_id = cpu_to_le32(oracle_secret_id(fault == 1 ? "wrong" : key));
 	auth.ends.initiator_port = cpu_to_le16(fault == 2);
 	auth.tls = cpu_to_le32(fault == 3);
 	send_message(link, &msg, &auth);
+}
+
+static void send_encrypt(struct link *link)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_ENCRYPT, .length = DST_WIRE_NOISE };
+
+	send_message(link, &msg, link->encrypt);
+	link->seals = link->mark == DST_WIRE_MARK_ENCRYPT;
 }
 
 /* Returns a new link on which HELLO is due, or NULL. */
@@ -162,6 +211,8 @@ static struct link *dial(u32 peer)
 	if (link && settings.keyed) {
 		send_auth(link, KEY, 0);
 		target_turn();
+		if (link->mark == DST_WIRE_MARK_ENCRYPT)
+			send_encrypt(link);
 	}
 	return link;
 }
@@ -270,6 +321,9 @@ static void happen_on_link(struct link *link, enum kind kind, const struct event
 	case EV_AUTH:
 		send_auth(link, e->a & 1 ? OTHER_KEY : KEY, e->b);
 		break;
+	case EV_ENCRYPT:
+		send_encrypt(link);
+		break;
 	case EV_FORGE:
 		forge(link, e->a);
 		break;
@@ -292,6 +346,7 @@ static void happen_on_link(struct link *link, enum kind kind, const struct event
 		/* A new socket always has room for the answer to a HELLO. */
 		if (link->session)
 			link->room = e->a == 255 ? SIZE_MAX : e->a;
+		link->throttled |= link->room != SIZE_MAX;
 		break;
 	default:
 		link_close(link);
@@ -336,6 +391,12 @@ static void happen(struct link *link, enum kind kind, const struct event *e)
 	case EV_SPLIT:
 		split = *e;
 		break;
+	case EV_RECORD:
+		record = *e;
+		break;
+	case EV_MARK:
+		mark = e->a % 7 - 1;
+		break;
 	case EV_TIME:
 		pass_time(e);
 		break;
@@ -347,6 +408,7 @@ static void happen(struct link *link, enum kind kind, const struct event *e)
 		set_rights(e->a);
 		settings.tls = e->b % 8 == 1;
 		settings.keyed ^= e->c % 8 == 1;
+		settings.clear ^= e->d % 8 == 1;
 		target_apply_rights();
 		break;
 	case EV_LOSE_CACHE:
@@ -378,6 +440,8 @@ static void start(u8 flags)
 	set_rights(0);
 	damage.kind = 0;
 	split.kind = 0;
+	record.kind = 0;
+	mark = flags & START_MARKED ? DST_WIRE_MARK_ENCRYPT : NO_MARK;
 	forged = NULL;
 	disk_hangs = false;
 	oracle_reset();
@@ -436,7 +500,13 @@ int main(int argc, char **argv)
 	}, intruders[] = {
 		E(HELLO), E(FORGE, .a = 2), E(HELLO), E(CONNECT), E(LATE_HELLO), E(CONNECT),
 		E(AUTH), E(FORGE, .a = 1), E(LATE_HELLO), E(CONNECT), E(AUTH, .a = 1),
+	}, records[] = {
+		E(CONNECT), E(AUTH), E(ENCRYPT), E(RECORD, .a = 9, .d = HALVES), E(LATE_HELLO),
+		E(RECORD, .a = 200), E(COMMAND), E(RECORD, .a = 9, .c = 1, .d = CHANGED), E(PING),
+	}, switched[] = {
+		E(HELLO), E(RIGHTS, .d = 1), E(HELLO), E(RIGHTS, .d = 1), E(MARK, .a = 4), E(HELLO),
 	};
+	const u8 encrypts = START_KEYED | START_MARKED;
 
 	MUST(argc == 2);
 	fuzz_seed(argv[1], "takeover", 0, takeover, sizeof(takeover));
@@ -445,6 +515,10 @@ int main(int argc, char **argv)
 	fuzz_seed(argv[1], "denied", 0, denied, sizeof(denied));
 	fuzz_seed(argv[1], "keyed", START_KEYED, takeover, sizeof(takeover));
 	fuzz_seed(argv[1], "intruders", START_KEYED, intruders, sizeof(intruders));
+	fuzz_seed(argv[1], "keyed", encrypts, takeover, sizeof(takeover));
+	fuzz_seed(argv[1], "intruders", encrypts, intruders, sizeof(intruders));
+	fuzz_seed(argv[1], "records", encrypts, records, sizeof(records));
+	fuzz_seed(argv[1], "switched", encrypts, switched, sizeof(switched));
 	fuzz_seed(argv[1], "tls", 0, tls, sizeof(tls));
 	return 0;
 }

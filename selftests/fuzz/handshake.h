@@ -15,6 +15,12 @@
 #define OTHER_KEY	"x"	/* the target has it, too */
 #define MAX_LINKS	32
 #define MAX_PINGS	64	/* of a link, whose times are kept */
+#define NO_MARK		(-1)
+
+#define RECORD_HEAD	5
+#define RECORD_EXTRA	(RECORD_HEAD + 1 + DST_WIRE_TAG)	/* bytes besides data and padding */
+#define MAX_TEXT	16384
+#define APPLICATION_DATA 23
 
 /* What the operator has set. */
 struct settings {
@@ -23,22 +29,37 @@ struct settings {
 	bool few_sessions;
 	bool tls;
 	bool keyed;			/* each entry of the allow-list needs KEY */
+	bool clear;			/* encryption is off */
 	bool suspended;
 	u8 rights[NR_PEERS];		/* enum dst_right */
 };
 
-/* One direction of a connection, as a listener on the wire sees it. */
+struct cipher {
+	struct dstb_record_key key;
+	u16 number;			/* of the next record */
+};
+
+/* Takes the records of one direction apart. */
+struct reader {
+	struct cipher cipher;
+	size_t have;			/* bytes of the current record */
+	u8 *record;			/* NULL while the messages are in the clear */
+};
+
+/* One direction of a connection, as a listener on the wire sees it who has the keys. */
 struct stream {
 	struct dst_wire_hdr hdr;
 	struct dstb_wire_msg msg;
 	union {				/* the start of the payload */
 		struct dst_wire_auth auth;
 		struct dst_wire_challenge challenge;
+		u8 encrypt[DST_WIRE_NOISE];
 		struct dst_wire_hello hello;
 		struct dst_wire_welcome welcome;
 	};
 	u64 have;			/* bytes of the current message */
-	bool opaque;			/* TLS has begun, or a header was invalid */
+	bool opaque;			/* TLS has begun, or a header or a record was invalid */
+	struct reader reader;
 };
 
 /* The peer's end of a connection. The link of connection 0 also stands for its session. */
@@ -54,6 +75,12 @@ struct link {
 	struct dst_wire_auth auth;	/* the first one that was sent */
 	struct dst_wire_challenge challenge;
 	u8 proof[DST_WIRE_SECRET];	/* the right one for that challenge */
+	int mark;			/* of that challenge */
+	u8 encrypt[DST_WIRE_NOISE];	/* the right payload after the mark ENCRYPT */
+	struct cipher sealer;		/* of the peer, from then on */
+	bool seals;			/* the peer has tried to send ENCRYPT */
+	bool forged;			/* it has sent a wrong ENCRYPT or record */
+	bool throttled;			/* its room has ever been limited */
 	bool has_auth;
 	bool challenged;
 	bool has_hello;
@@ -69,6 +96,12 @@ struct link {
 	bool may_release;		/* its peer has had the right to take over */
 	bool released;			/* it has sent BYE with RELEASE */
 };
+
+/* ---- handshake_records.c: the records of the peers ---- */
+
+size_t record_seal(struct cipher *cipher, u8 *record, const void *text, size_t len, u8 type,
+		   size_t padding);
+ssize_t record_take(struct reader *reader, const u8 **bytes, const u8 *end);
 
 /* ---- handshake_oracle.c: the promises, from the view of the peers ---- */
 

@@ -22,6 +22,14 @@ static struct {
 	bool lost;			/* that instance has lost its cache */
 } past;
 
+static unsigned long nr_encrypted;	/* sessions of all inputs */
+
+/* selftests/fuzz/run demands some. */
+static void say_encrypted(void)
+{
+	fprintf(stderr, "fuzz: %lu sessions were encrypted\n", nr_encrypted);
+}
+
 void oracle_reset(void)
 {
 	memset(&past, 0, sizeof(past));
@@ -57,6 +65,51 @@ static void prove(const struct link *link, char side, u8 *proof)
 	hmac(link->auth.key, text, sizeof(text), proof);
 }
 
+static int mark_of(const u8 *nonce)
+{
+	return memcmp(nonce + 24, "DSTmark", 7) ? NO_MARK : nonce[31];
+}
+
+static int mark_due(const struct link *link)
+{
+	int offer = mark_of(link->auth.nonce);
+
+	if (offer == NO_MARK || offer == DST_WIRE_MARK_UNAVAILABLE || offer == DST_WIRE_MARK_MPTCP)
+		return offer;
+	return settings.clear ? DST_WIRE_MARK_OFF : DST_WIRE_MARK_ENCRYPT;
+}
+
+static void begin_records(struct link *link, struct stream *stream)
+{
+	static u8 records[MAX_LINKS][2][RECORD_EXTRA + MAX_TEXT];
+
+	stream->reader.record = records[link - links][stream == &link->in];
+}
+
+/* Noise itself is the target's code, which selftests/unit/noise.c checks. */
+static void take_noise(struct link *link)
+{
+	u8 prologue[sizeof(link->auth) + DST_WIRE_SHORT_CHALLENGE], psk[DST_WIRE_SECRET];
+	u8 ephemeral[DST_WIRE_SECRET] = { 0, link - links }, secrets[2][DST_WIRE_SECRET];
+	const struct link *other;
+	struct dstb_noise noise;
+
+	for (other = links; other < links + nr_links; other++)
+		MUST(other == link ||
+		     memcmp(other->challenge.noise, link->challenge.noise, DST_WIRE_SECRET));
+	memcpy(mempcpy(prologue, &link->auth, sizeof(link->auth)), &link->challenge,
+	       DST_WIRE_SHORT_CHALLENGE);
+	hmac(link->auth.key, "noise", 5, psk);
+	dstb_noise_init(&noise, psk, ephemeral, prologue, sizeof(prologue));
+	MUST(dstb_noise_read(&noise, link->challenge.noise, 0));
+	MUST(dstb_noise_write(&noise, link->encrypt, 0));
+	dstb_noise_split(&noise, secrets);
+	dstb_record_key_derive(&link->in.reader.cipher.key, secrets[0]);
+	dstb_record_key_derive(&link->out.reader.cipher.key, secrets[1]);
+	link->sealer = link->out.reader.cipher;
+	begin_records(link, &link->in);
+}
+
 /* The target proves only a key that opens the export on this connection, and with a new nonce. */
 static void take_challenge(struct link *link)
 {
@@ -76,6 +129,25 @@ static void take_challenge(struct link *link)
 	prove(link, 'T', proof);
 	MUST(!memcmp(proof, link->challenge.proof, sizeof(proof)));
 	prove(link, 'I', link->proof);
+	link->mark = mark_of(link->challenge.nonce);
+	MUST(link->mark == mark_due(link));
+	MUST(link->in.msg.length == (link->mark == DST_WIRE_MARK_ENCRYPT ? 112 : 64));
+	if (link->mark == DST_WIRE_MARK_ENCRYPT)
+		take_noise(link);
+}
+
+/* Takes the message that follows the mark ENCRYPT. */
+static void take_encrypt(struct link *link)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_ENCRYPT, .length = DST_WIRE_NOISE };
+	struct dst_wire_hdr right;
+
+	dstb_wire_encode(&right, &msg);
+	link->forged = memcmp(&link->out.hdr, &right, sizeof(right)) ||
+		       memcmp(link->out.encrypt, link->encrypt, DST_WIRE_NOISE);
+	link->out.opaque = link->forged;
+	if (!link->forged)
+		begin_records(link, &link->out);
 }
 
 /* The peers never complete a TLS handshake. */
@@ -93,9 +165,13 @@ static bool writes(const struct link *link)
 	return link->hello.role != DST_WIRE_READER;
 }
 
+/* The mark of a session is that of its connection 0. */
 static bool is_allowed(const struct link *link)
 {
-	return right_of(link) >= (writes(link) ? DST_RIGHT_WRITE : DST_RIGHT_READ);
+	int mark = (link->session ?: link)->mark;
+
+	return right_of(link) >= (writes(link) ? DST_RIGHT_WRITE : DST_RIGHT_READ) &&
+	       mark != (settings.clear ? DST_WIRE_MARK_ENCRYPT : DST_WIRE_MARK_OFF);
 }
 
 static bool same_volume(const struct link *a, const struct link *b)
@@ -163,6 +239,8 @@ static void open_session(struct link *link)
 	}
 	if (link->hello.hello_flags & DST_WIRE_HELLO_IF_SILENT)
 		MUST(is_silent_for(link));
+	if (link->mark == DST_WIRE_MARK_ENCRYPT && !nr_encrypted++)
+		atexit(say_encrypted);
 	link->session = link;
 	link->may_release = right_of(link) == DST_RIGHT_TAKEOVER;
 	if (writes(link)) {
@@ -317,7 +395,9 @@ static void take_sent(struct link *link)
 {
 	const struct dstb_wire_msg *msg = &link->out.msg;
 
-	if (msg->op == DST_WIRE_AUTH) {
+	if (link->mark == DST_WIRE_MARK_ENCRYPT && !link->out.reader.record) {
+		take_encrypt(link);
+	} else if (msg->op == DST_WIRE_AUTH) {
 		if (link->has_auth || link->has_hello)
 			return;
 		link->auth = link->out.auth;
@@ -367,11 +447,13 @@ static size_t stream_skip(struct stream *stream, size_t len)
 	return len;
 }
 
-static void parse(struct link *link, struct stream *stream, const u8 *bytes, size_t len)
+/* Returns how many bytes it has used. It stops where records begin. */
+static size_t parse_messages(struct link *link, struct stream *stream, const u8 *bytes, size_t len)
 {
+	const u8 *record = stream->reader.record;
 	size_t at;
 
-	for (at = 0; at < len && !stream->opaque; at++) {
+	for (at = 0; at < len && !stream->opaque && stream->reader.record == record; at++) {
 		at += stream_skip(stream, len - at);
 		if (!stream_add(stream, bytes[at]))
 			continue;
@@ -380,6 +462,28 @@ static void parse(struct link *link, struct stream *stream, const u8 *bytes, siz
 			take_received(link);
 		else
 			take_sent(link);
+	}
+	return at;
+}
+
+/* Nothing counts from an invalid record on. So the target has no excuse for using it. */
+static void parse(struct link *link, struct stream *stream, const u8 *bytes, size_t len)
+{
+	const u8 *end = bytes + len;
+	ssize_t text;
+
+	if (!stream->reader.record)
+		bytes += parse_messages(link, stream, bytes, len);
+	while (bytes < end && !stream->opaque) {
+		MUST(link->out.reader.record); /* the target is silent until the right ENCRYPT */
+		text = record_take(&stream->reader, &bytes, end);
+		if (text >= 0) {
+			parse_messages(link, stream, stream->reader.record + RECORD_HEAD, text);
+			continue;
+		}
+		MUST(stream == &link->out);
+		link->forged = true;
+		stream->opaque = true;
 	}
 }
 
@@ -447,6 +551,9 @@ void oracle_idle(void)
 {
 	const struct link *link;
 
-	for (link = links; link < links + nr_links; link++)
+	for (link = links; link < links + nr_links; link++) {
 		MUST(!link->lost || !is_open(link));
+		/* A target that can't send may stop reading. */
+		MUST(!link->forged || link->throttled || !is_open(link));
+	}
 }

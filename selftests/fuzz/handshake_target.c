@@ -27,9 +27,14 @@ unsigned long dstb_user_clock(void)
 	return elapsed_ms - 8000;
 }
 
-u64 get_random_u64(void)
+void get_random_bytes(void *buf, size_t len)
 {
-	return ++random_state * 0x9e3779b97f4a7c15ULL;
+	u64 value;
+
+	for (size_t at = 0; at < len; at += sizeof(value)) {
+		value = ++random_state * 0x9e3779b97f4a7c15ULL;
+		memcpy((u8 *)buf + at, &value, min(len - at, sizeof(value)));
+	}
 }
 
 /* ---- the threads ---- */
@@ -156,6 +161,13 @@ ssize_t __wrap_sendmsg(int fd, const struct msghdr *header, int flags)
 	return sent;
 }
 
+ssize_t __wrap_send(int fd, const void *buf, size_t len, int flags)
+{
+	struct iovec all = { (void *)buf, len };
+
+	return __wrap_sendmsg(fd, &(struct msghdr) { .msg_iov = &all, .msg_iovlen = 1 }, flags);
+}
+
 int __wrap_timerfd_settime(int fd, int flags, const struct itimerspec *in, struct itimerspec *old)
 {
 	u64 ms = in->it_value.tv_sec * 1000 + in->it_value.tv_nsec / 1000000;
@@ -182,7 +194,7 @@ void __wrap_say(const char *format, ...)
 /* Handles one batch of events, and then does what run_steps() in main.c does. */
 void target_turn(void)
 {
-	u32 passes = 0, i;
+	u32 passes = 0;
 
 	loop_wait(false);
 	conns_send();
@@ -194,10 +206,6 @@ void target_turn(void)
 		conns_send();
 		loop_arm();
 	}
-	/* The reply to STARTTLS does not pass sendmsg(). */
-	for (i = 0; i < nr_links; i++)
-		if (!links[i].answered && !links[i].has_hello)
-			oracle_receive(&links[i]);
 }
 
 void target_finish_jobs(void)
@@ -260,7 +268,7 @@ static void fill_access(struct dstb_access *access)
 	struct dstb_rule rule = { .prefix_len = 128 };
 	u32 peer;
 
-	*access = (struct dstb_access) { .tls = settings.tls };
+	*access = (struct dstb_access) { .tls = settings.tls, .clear = settings.clear };
 	strscpy(rule.name, settings.keyed ? "key:" KEY : "", sizeof(rule.name));
 	for (peer = 0; peer <= NR_PEERS; peer++) {
 		rule.prefix = address_of(peer);

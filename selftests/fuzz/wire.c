@@ -232,7 +232,10 @@ int fuzz_one(const uint8_t *data, size_t len)
 		if (msg.op == DST_WIRE_STARTTLS && !fuzz_refused(dstb_wire_check_starttls(&msg)))
 			MUST(msg.tag && msg.tag <= DST_WIRE_TLS_X509 && !dstb_wire_payload(&msg));
 		if (!fuzz_refused(dstb_wire_check_challenge(&msg)))
-			MUST(dstb_wire_payload(&msg) == sizeof(struct dst_wire_challenge));
+			MUST(dstb_wire_payload(&msg) == sizeof(struct dst_wire_challenge) ||
+			     dstb_wire_payload(&msg) == DST_WIRE_SHORT_CHALLENGE);
+		if (!fuzz_refused(dstb_wire_check_encrypt(&msg)))
+			MUST(dstb_wire_payload(&msg) == DST_WIRE_NOISE);
 		if (msg.op == DST_WIRE_AUTH && len - head >= sizeof(struct dst_wire_auth))
 			check_auth(&msg, data + head);
 		check_payload(&msg, data + head, len - head, data[0]);
@@ -294,6 +297,10 @@ int main(int argc, char **argv)
 	seed(argv[1], "auth", 0, &msg, &auth, sizeof(auth));
 	msg = (struct dstb_wire_msg) { .op = DST_WIRE_CHALLENGE, .length = 2 * DST_WIRE_SECRET };
 	seed(argv[1], "challenge", 0, &msg, NULL, 0);
+	msg.length += DST_WIRE_NOISE;
+	seed(argv[1], "long-challenge", 0, &msg, NULL, 0);
+	msg = (struct dstb_wire_msg) { .op = DST_WIRE_ENCRYPT, .length = DST_WIRE_NOISE };
+	seed(argv[1], "encrypt", 0, &msg, NULL, 0);
 	for (op = DST_WIRE_READ; op <= DST_WIRE_STARTTLS; op++) {
 		snprintf(name, sizeof(name), "op%u", op);
 		msg = (struct dstb_wire_msg) { .op = op, .epoch = 5, .tag = op };

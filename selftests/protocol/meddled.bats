@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
 # The relay "meddler" changes what it can between the kernel's initiator and each target.
-# shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery

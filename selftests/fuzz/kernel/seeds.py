@@ -21,6 +21,7 @@ CONNECT, MESSAGE, BYTES, SLEEP, CLOSE = range(5)
 STRANGER, DEAF, KEYED, FILL = 4, 8, 32, 0x7777
 PROOFS = [struct.pack("<H", FILL)] * 9 + [b""]
 UNKNOWN_ID = int.from_bytes(hmac.digest((2).to_bytes(32), b"id", "sha256")[:4], "little") | 1
+MARKS = [None, None, MARK_OFF, MARK_UNAVAILABLE, MARK_MPTCP] + [MARK_ENCRYPT] * 7
 VOLUME = bytes(range(0xC0, 0xD0))
 rng = random.Random(1)
 pick = lambda *choices: rng.choice(choices)
@@ -35,12 +36,23 @@ def message(link, op, payload=b"", **fields):
     return step(MESSAGE, link, encode(op, **{"length": len(payload), "epoch": FILL, **fields})[:HEADER.size] + bytes(4) + payload)
 
 
+def nonce(mark):
+    return bytes(24) + MARK + bytes([mark]) if mark else b""
+
+
 def auth(link, export):
     """Any peer can see the id of a secret."""
     if export not in (b"keyed", b"locked") and pick(0, 1, 1, 1):
         return b""
     key, secret_id = pick((b"k", FILL), (b"unknown", UNKNOWN_ID)) if export == b"locked" else (b"k", FILL)
-    return message(link, AUTH, AUTH_BODY.pack(key=key, export=export, target_port=FILL, secret_id=secret_id), epoch=0)
+    mark = pick(*MARKS)
+    return message(link, AUTH, AUTH_BODY.pack(nonce=nonce(mark), key=key, export=export, target_port=FILL, secret_id=secret_id), epoch=0) + (
+        message(link | pick(*[0] * 9, STRANGER), ENCRYPT, pick(*PROOFS).ljust(48, b"\0"), epoch=0) if mark == MARK_ENCRYPT else b"")
+
+
+def challenge(link, mark):
+    noise = pick(*PROOFS).ljust(48, b"\0") if mark == MARK_ENCRYPT else b""
+    return message(link | pick(*[0] * 9, STRANGER), CHALLENGE, CHALLENGE_BODY.pack(nonce=nonce(mark), proof=pick(*PROOFS)) + noise, epoch=0)
 
 
 def hello(link, **fields):
@@ -88,8 +100,9 @@ def initiator():
                                 max_request=pick(1 << 16, 1 << 17), window=1 << 20, block_size=pick(512, 4096), session=7, epoch=9, size=1 << 14,
                                 physical_block_size=4096, discard_granularity=4096, max_discard=pick(0, 2048), max_write_zeroes=pick(0, 2048),
                                 instance=5, release=0x10000)
-    challenge = lambda link: message(link, CHALLENGE, CHALLENGE_BODY.pack(proof=pick(*PROOFS)), epoch=0) if keyed else b""
-    greet = lambda link: step(CONNECT, link | digest * STRANGER | keyed) + challenge(link) + message(link, WELCOME, welcome, epoch=0)
+    mark = pick(*MARKS)
+    proof = lambda link: challenge(link, mark) if keyed else b""
+    greet = lambda link: step(CONNECT, link | digest * STRANGER | keyed) + proof(link) + message(link, WELCOME, welcome, epoch=0)
     data = b"".join(map(greet, range(conns)))
     for _ in range(rng.randrange(40)):
         link = pick(0, 0, 0, conns - 1)

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <linux/fs.h>
+#include <linux/tls.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
@@ -17,13 +18,14 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "format/proof.h"
+#include "format/noise.h"
 #include "fuzzer.h"
 
 enum verb { CONNECT, MESSAGE, BYTES, SLEEP, CLOSE, NR_VERBS };
 
 /* The options. Their lowest two bits are the connection. */
 #define STRANGER	4	/* CONNECT: from an address that may only read */
+#define NO_RECORDS	4	/* MESSAGE with Noise: go on sending in the clear */
 #define DEAF		8	/* don't read what has come */
 #define SHORT		16	/* MESSAGE: don't fill the payload up to its length */
 #define KEYED		32	/* in the first step: the volume has the key */
@@ -45,6 +47,10 @@ enum verb { CONNECT, MESSAGE, BYTES, SLEEP, CLOSE, NR_VERBS };
  * @proofs:	the right ones, after a CHALLENGE
  * @proven:	the fuzzer has sent its right proof
  * @needs_proof: the kernel has sent CHALLENGE
+ * @may_be_clear: a CHALLENGE has had another mark than ENCRYPT
+ * @noise:	its exchange
+ * @no_records:	the last message had NO_RECORDS
+ * @encrypted:	the socket decrypts what it receives
  */
 static struct link {
 	int fd;
@@ -56,6 +62,10 @@ static struct link {
 	struct dstb_proofs proofs;
 	bool proven;
 	bool needs_proof;
+	bool may_be_clear;
+	struct dstb_noise noise;
+	bool no_records;
+	bool encrypted;
 } links[NR_LINKS];
 
 static alignas(4096) uint8_t buf[HEADER + LONGEST], blocks[1 << 17];
@@ -120,23 +130,85 @@ static const struct dstb_secret *known_secret(void)
 	return &secret;
 }
 
-/* The kernel has gone on after AUTH. The script "run" demands that this happens. */
-static void check_proven(const struct link *link)
+/* For the fuzzer's ephemeral keys. */
+void get_random_bytes(void *buf, size_t len)
 {
-	static bool said;
-
-	MUST(link->proven);
-	if (!said)
-		said = fputs("a proof was accepted\n", stderr) >= 0;
+	memset(buf, 1, len);
 }
 
-static void watch_keys(struct link *link, uint8_t op, const void *payload)
+static bool set_key(const struct link *link, int direction, const struct dstb_record_key *key)
+{
+	struct tls12_crypto_info_aes_gcm_128 info = {
+		.info = { TLS_1_3_VERSION, TLS_CIPHER_AES_GCM_128 },
+	};
+
+	memcpy(info.salt, key->iv, sizeof(info.salt));
+	memcpy(info.iv, key->iv + sizeof(info.salt), sizeof(info.iv));
+	memcpy(info.key, key->key, sizeof(info.key));
+	return !setsockopt(link->fd, SOL_TLS, direction, &info, sizeof(info));
+}
+
+/* The kernel makes the fuzzer's records, too. It refuses that if the connection has ended. */
+static void begin_records(struct link *link)
+{
+	struct dstb_record_keys keys;
+
+	dstb_exchange_end(&link->noise, listener, &keys);
+	link->encrypted = !setsockopt(link->fd, SOL_TCP, TCP_ULP, "tls", sizeof("tls")) &&
+			  set_key(link, TLS_RX, &keys.receive) &&
+			  (link->no_records || set_key(link, TLS_TX, &keys.send));
+	if (!link->encrypted)
+		hang_up(link);
+}
+
+/* Takes a CHALLENGE of either end. */
+static void begin_exchange(struct link *link, const struct dst_wire_challenge *challenge)
+{
+	dstb_proofs_compute(known_secret(), &link->auth, challenge->nonce, &link->proofs);
+	dstb_exchange_begin(&link->noise, known_secret(), &link->auth, challenge);
+	link->may_be_clear |= dstb_nonce_get_mark(challenge->nonce) != DST_WIRE_MARK_ENCRYPT;
+}
+
+/* The kernel has gone on after AUTH. The script "run" demands that this happens in both ways. */
+static void check_proven(const struct link *link)
+{
+	static const char * const texts[] = { "a proof was accepted", "a session was encrypted" };
+	static bool said[2];
+
+	MUST(link->proven);
+	MUST(link->encrypted || link->may_be_clear);
+	if (!said[link->encrypted])
+		said[link->encrypted] = fprintf(stderr, "%s\n", texts[link->encrypted]) > 0;
+}
+
+static void take_challenge(struct link *link, struct dst_wire_challenge *challenge)
+{
+	begin_exchange(link, challenge);
+	if (!dstb_noise_read(&link->noise, challenge->noise, 0))
+		link->noise.messages = 0;
+}
+
+/* Records follow right behind it. */
+static void take_encrypt(struct link *link)
+{
+	MUST(link->proven && !link->encrypted);
+	link->skip = 0;
+	if (recv(link->fd, buf, HEADER + DST_WIRE_NOISE, MSG_DONTWAIT) > 0 &&
+	    dstb_noise_read(&link->noise, buf + HEADER, 0))
+		begin_records(link);
+	else
+		hang_up(link);
+}
+
+static void watch_keys(struct link *link, uint8_t op, void *payload)
 {
 	link->needs_proof |= op == DST_WIRE_CHALLENGE;
 	if (op == DST_WIRE_AUTH)
 		memcpy(&link->auth, payload, sizeof(link->auth));
 	else if (op == DST_WIRE_CHALLENGE)
-		dstb_proofs_compute(known_secret(), &link->auth, payload, &link->proofs);
+		take_challenge(link, payload);
+	else if (op == DST_WIRE_ENCRYPT)
+		take_encrypt(link);
 	else if (op == DST_WIRE_HELLO && first_options & KEYED)
 		check_proven(link);
 	else if (op == DST_WIRE_WELCOME && link->needs_proof)
@@ -150,7 +222,7 @@ static void take_input(struct link *link)
 	const struct dst_wire_hdr *h = (void *)buf;
 	ssize_t got;
 
-	for (;;) {
+	while (link->fd) {
 		if (link->skip) {
 			got = recv(link->fd, buf, MIN(link->skip, sizeof(buf)), MSG_DONTWAIT);
 			if (got <= 0)
@@ -203,9 +275,14 @@ static void fill_auth(struct link *link, struct dst_wire_auth *auth)
 	link->auth = *auth;
 }
 
+static bool wants_fill(const uint8_t *field)
+{
+	return (field[0] | field[1] << 8) == FILL;
+}
+
 static void fill_proof(struct link *link, uint8_t *proof, const uint8_t *right)
 {
-	if (!link->auth.secret_id || (proof[0] | proof[1] << 8) != FILL)
+	if (!link->auth.secret_id || !wants_fill(proof))
 		return;
 	memcpy(proof, right, DST_WIRE_SECRET);
 	link->proven = true;
@@ -223,6 +300,11 @@ static void fill_keys(struct link *link, uint8_t op, void *payload)
 	} else if (op == DST_WIRE_CHALLENGE) {
 		dstb_proofs_compute(known_secret(), &link->auth, challenge->nonce, &link->proofs);
 		fill_proof(link, challenge->proof, link->proofs.target);
+		begin_exchange(link, challenge);
+		if (wants_fill(challenge->noise))
+			dstb_noise_write(&link->noise, challenge->noise, 0);
+	} else if (op == DST_WIRE_ENCRYPT && link->noise.messages == 1 && wants_fill(payload)) {
+		dstb_noise_write(&link->noise, payload, 0);
 	}
 }
 
@@ -262,6 +344,9 @@ static void take_step(const struct step *step)
 		break;
 	case MESSAGE:
 		send(link->fd, buf, make_message(link, step), MSG_DONTWAIT);
+		link->no_records = step->options & NO_RECORDS;
+		if (link->noise.messages == 2)
+			begin_records(link);
 		break;
 	case BYTES:
 		send(link->fd, step->data, step->len, MSG_DONTWAIT);
