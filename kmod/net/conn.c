@@ -411,16 +411,28 @@ static int rx_actor(read_descriptor_t *desc, struct sk_buff *skb, unsigned int o
 	return done;
 }
 
-/* A record that is forged or has no data, such as an alert or a KeyUpdate, ends the connection. */
-static void rx_tls_done(struct dstb_conn *conn, int ret)
+static bool is_reset(int err)
 {
-	const struct tcp_sock *tp = tcp_sk(conn->sock->sk);
+	return err == -ECONNRESET || err == -EPIPE;
+}
 
-	WRITE_ONCE(conn->tls_bytes, max(tp->bytes_sent, tp->bytes_received));
+/*
+ * Looks at the result of reading records. Returns true if more may be left: TLS reports a reset
+ * before the records that have arrived earlier, such as a BYE. So this takes that error away.
+ */
+static bool rx_tls_done(struct dstb_conn *conn, int ret)
+{
+	struct sock *sk = conn->sock->sk;
+
+	WRITE_ONCE(conn->tls_bytes, max(tcp_sk(sk)->bytes_sent, tcp_sk(sk)->bytes_received));
+	if (ret >= 0 || ret == -EAGAIN)
+		ret = sock_error(sk);
+	/* A record that has no data, such as an alert or a KeyUpdate, counts as forged. */
 	if (ret == -EBADMSG || ret == -EMSGSIZE || ret == -EINVAL)
 		dstb_conn_fail(conn, "data was changed on its way through the network");
-	else if (ret < 0 && ret != -EAGAIN)
+	else if (ret && !is_reset(ret))
 		dstb_conn_fail(conn, "connection lost (%s)", dstb_strerror(ret));
+	return is_reset(ret);
 }
 
 /* Receives under the socket lock. Returns true if the budget ran out, so data may be left. */
@@ -433,8 +445,8 @@ static bool rx_read_sock(struct dstb_conn *conn)
 		return false;
 	WRITE_ONCE(conn->rx_stamp, jiffies);
 	ret = conn->sock->ops->read_sock(conn->sock->sk, &desc, rx_actor);
-	if (conn->rx_mode == DSTB_RX_TLS)
-		rx_tls_done(conn, ret);
+	if (conn->rx_mode == DSTB_RX_TLS && rx_tls_done(conn, ret))
+		desc.count = 0;
 	if (conn->ops->received)
 		conn->ops->received(conn);
 	return !desc.count && rx_may_go(conn);

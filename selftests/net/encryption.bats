@@ -34,6 +34,16 @@ debug() {
 	status_says "link to $far: encrypted"
 }
 
+@test "the last message of a session arrives, although a reset follows it" {
+	local n
+	keyed_pair
+	for n in {1..5}; do
+		stop v
+		retry 5 eval 'ns=far dst export show e --json | jq -e .released'
+		again v /dev/a "dst://$far/e?key=test-a"
+	done
+}
+
 @test "an export can do without, and the status names that and a link without a key" {
 	keyed_pair --encryption off
 	link_is off
