@@ -260,7 +260,7 @@ static void join_session(struct link *link)
 		session = other->session;
 	}
 	MUST(session && !session->succeeded && may_act_for(link, session));
-	MUST(link->hello.role == session->hello.role);
+	MUST(link->hello.role == session->hello.role && link->mark == session->mark);
 	MUST(le16_to_cpu(link->hello.conn) < le16_to_cpu(session->welcome.nr_conns));
 	MUST(!memcmp(&link->welcome, &session->welcome, sizeof(link->welcome)));
 	link->session = session;
