@@ -42,7 +42,7 @@ static int __init dstb_init(void)
 	if (err)
 		goto queues;
 	dstb_debugfs_init();
-	err = register_pernet_subsys(&net_ops);
+	err = register_pernet_device(&net_ops);
 	if (err)
 		goto debugfs;
 	err = dstb_policy_module_init();
@@ -55,7 +55,7 @@ static int __init dstb_init(void)
 policy:
 	dstb_policy_module_exit();
 pernet:
-	unregister_pernet_subsys(&net_ops);
+	unregister_pernet_device(&net_ops);
 debugfs:
 	dstb_debugfs_exit();
 	dstb_corks_exit();
@@ -72,7 +72,7 @@ static void __exit dstb_exit(void)
 	dstb_netlink_exit();
 	dstb_meters_exit();
 	dstb_policy_module_exit();
-	unregister_pernet_subsys(&net_ops);
+	unregister_pernet_device(&net_ops);
 	dstb_debugfs_exit();
 	dstb_corks_exit();
 	dstb_write_copies_exit();

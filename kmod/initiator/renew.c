@@ -12,10 +12,12 @@
 
 #include "initiator/initiator.h"
 #include "lib/message.h"
+#include "net/keys.h"
 #include "net/transport.h"
 #include "recovery/reservation.h"
 
-#define DRAIN	HZ	/* without progress, new legs go on. A later tick tries again */
+#define DRAIN	HZ		/* without progress, new legs go on */
+#define PAUSE	(30 * HZ)	/* until the next try then */
 
 static u32 count_commands(const struct dstb_session *session)
 {
@@ -35,16 +37,17 @@ static bool drain(struct dstb_session *session)
 	for (i = 0; i < session->nr_queues; i++)
 		WRITE_ONCE(session->queues[i]->held, true);
 	synchronize_rcu(); /* as in close_queues() */
-	for (i = 0; i < session->nr_queues; i++) {
-		while (!dstb_queue_try_silence(session->queues[i])) {
-			left = count_commands(session);
-			if (left < before)
-				end = jiffies + DRAIN;
-			before = left;
-			if (READ_ONCE(session->broken) || time_after(jiffies, end))
-				return false;
+	/* The lease needs the PINGs, so these end last. */
+	for (i = 0; i < session->nr_queues; before = left) {
+		left = count_commands(session);
+		if (left < before)
+			end = jiffies + DRAIN;
+		if (READ_ONCE(session->broken) || time_after(jiffies, end))
+			return false;
+		if (!left && dstb_queue_bar_pings(session->queues[i]))
+			i++;
+		else
 			fsleep(USEC_PER_MSEC);
-		}
 	}
 	return true;
 }
@@ -106,17 +109,30 @@ static int renew_queue(struct dstb_session *session, const struct dstb_session_c
 	return 0;
 }
 
+/* Notes the secret that the next handshakes of a session will prove. May sleep. */
+void dstb_session_note_secret(struct dstb_session *session)
+{
+	struct dstb_secret secret;
+
+	if (*session->addr.key &&
+	    dstb_key_find(session->config.client->net, session->addr.key, 0, &secret))
+		WRITE_ONCE(session->secret_id, secret.id);
+	memzero_explicit(&secret, sizeof(secret));
+}
+
 static void renew(struct dstb_session *session)
 {
 	struct dstb_session_config cfg = session->config;
 	struct dstb_errmsg errmsg = {};
-	u32 i;
+	u32 i, k;
 
 	if (!drain(session)) {
 		for (i = 0; i < session->nr_queues; i++)
 			dstb_queue_resume(session->queues[i]);
+		session->renew_failed_at = jiffies ?: 1;
 		return;
 	}
+	dstb_session_note_secret(session);
 	cfg.hurry = false;
 	cfg.flags = dstb_role_writes(cfg.role) ? DST_WIRE_HELLO_IF_LAST :
 						 cfg.flags & DST_WIRE_HELLO_STANDBY;
@@ -124,8 +140,13 @@ static void renew(struct dstb_session *session)
 		dstb_conn_fail(&session->queues[0]->conn, "the target closed the session");
 		return;
 	}
+	/* Ordered commands use the last queue, so that comes second. */
 	for (i = 0; i < session->nr_queues; i++) {
-		if (renew_queue(session, &cfg, i, &errmsg)) {
+		/* Those that wait for their turn have no peer that could be silent. */
+		for (k = 1; k < session->nr_queues; k++)
+			if (session->queues[k]->held)
+				WRITE_ONCE(session->queues[k]->conn.rx_stamp, jiffies);
+		if (renew_queue(session, &cfg, i ? session->nr_queues - i : 0, &errmsg)) {
 			dstb_conn_fail(&session->queues[0]->conn, "%s",
 				       dstb_errmsg_or(&errmsg, "the encryption needs new keys"));
 			return;
@@ -151,7 +172,8 @@ void dstb_session_renew_fn(struct work_struct *work)
 	/* Memory reclaim may wait for the legs that wait for this. */
 	unsigned int noio = memalloc_noio_save();
 
-	if (dstb_session_keyed_bytes(session) > dstb_rekey_bytes)
+	if (dstb_session_keyed_bytes(session) > dstb_rekey_bytes &&
+	    (!session->renew_failed_at || jiffies - session->renew_failed_at > PAUSE))
 		renew(session);
 	memalloc_noio_restore(noio);
 }

@@ -172,7 +172,7 @@ static void tick_fn(struct work_struct *work)
 			why = "the encryption needs new keys";
 		if (!i && *session->addr.key &&
 		    !dstb_key_find(session->config.client->net, session->addr.key,
-				   session->secret_id, NULL))
+				   READ_ONCE(session->secret_id), NULL))
 			why = "its key was removed or replaced";
 		if (why) {
 			dstb_conn_fail(&queue->conn, "%s", why);
@@ -310,16 +310,6 @@ static int check_grant(const struct dstb_session *session, struct dstb_errmsg *e
 			  needed);
 }
 
-static void note_secret(struct dstb_session *session)
-{
-	struct dstb_secret secret;
-
-	if (*session->addr.key &&
-	    dstb_key_find(session->config.client->net, session->addr.key, 0, &secret))
-		session->secret_id = secret.id;
-	memzero_explicit(&secret, sizeof(secret));
-}
-
 /* Each connection costs memory and a handshake. So on a large machine a few CPUs share one. */
 static u32 default_connections(void)
 {
@@ -363,7 +353,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	disable_work(&session->fail_work);
 	disable_work(&session->renew_work);
 
-	note_secret(session);
+	dstb_session_note_secret(session);
 	sock = dstb_handshake(cfg, 0, wanted, 0, &session->welcome, &session->encryption, errmsg);
 	if (IS_ERR(sock)) {
 		kfree(session);

@@ -30,6 +30,7 @@
 #include "net/transport.h"
 
 #define TX_BYTES	(1024 * 1024 + 4096)	/* of one sendmsg */
+#define TX_RETRY	(HZ / 50)
 #define RX_BUDGET	(256 * 1024)		/* of one data_ready callback or work */
 
 /**
@@ -220,6 +221,12 @@ static void tx_locked(struct dstb_conn *conn)
 		if (conn->rx_mode == DSTB_RX_TLS && !lend && !IS_ENABLED(CONFIG_HIGHMEM))
 			tx_use_kvecs(conn, &msg.msg_iter, nr);
 		ret = sock_sendmsg(conn->sock, &msg);
+		/* If a record finds no memory, no callback follows. */
+		if (conn->rx_mode == DSTB_RX_TLS &&
+		    (ret == -ENOMEM || (ret == -EAGAIN && sk_stream_memory_free(conn->sock->sk)))) {
+			mod_timer(&conn->tx_retry, jiffies + TX_RETRY);
+			return;
+		}
 		if (ret == -EAGAIN || !ret)
 			return;
 		/* TLS does not wait for its lock if the submitter has a signal. */
@@ -278,6 +285,11 @@ static void tx_flush(struct dstb_conn *conn)
 static void tx_work_fn(struct work_struct *work)
 {
 	tx_flush(container_of(work, struct dstb_conn, tx_work));
+}
+
+static void tx_retry_fn(struct timer_list *timer)
+{
+	dstb_conn_send_later(container_of(timer, struct dstb_conn, tx_retry));
 }
 
 /**
@@ -624,6 +636,7 @@ int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 	mutex_init(&conn->tx_lock);
 	conn->tx_tail = &conn->tx_head;
 	INIT_WORK(&conn->tx_work, tx_work_fn);
+	timer_setup(&conn->tx_retry, tx_retry_fn, 0);
 	INIT_WORK(&conn->rx_work, rx_work_fn);
 	return 0;
 }
@@ -754,6 +767,7 @@ void dstb_conn_close(struct dstb_conn *conn)
 
 	mutex_lock(&conn->tx_lock);
 	conn->tx_state = DSTB_TX_CLOSED;
+	timer_shutdown_sync(&conn->tx_retry);
 	/* Without linger, the release discards the send queue and its lent pages (R10). */
 	sock_no_linger(sk);
 	dstb_transport_release(conn->sock);

@@ -8,6 +8,7 @@
 #include <linux/bvec.h>
 #include <linux/llist.h>
 #include <linux/mutex.h>
+#include <linux/timer.h>
 #include <linux/types.h>
 #include <linux/uio.h>
 #include <linux/wait.h>
@@ -106,6 +107,7 @@ struct dstb_conn {
 	enum dstb_tx_state tx_state;
 	int tx_error;			/* positive errno of sendmsg(); rx_work reads it unlocked */
 	struct work_struct tx_work;
+	struct timer_list tx_retry;	/* queues it, after a lack of memory */
 
 	struct work_struct rx_work ____cacheline_aligned_in_smp;
 	/* The socket lock protects this group. With DSTB_RX_RECVMSG, only rx_work changes it. */

@@ -65,6 +65,20 @@ debug() {
 	retry 10 link_is on
 }
 
+@test "the link outlasts a time in which TCP has no memory" {
+	local usual
+	usual=$(sysctl -n net.ipv4.tcp_mem)
+	keyed_pair
+	writes 0
+	defer sysctl -q "net.ipv4.tcp_mem=$usual"
+	sysctl -q net.ipv4.tcp_mem="0 0 0"
+	background writes 0 256
+	sleep 2
+	sysctl -q "net.ipv4.tcp_mem=$usual"
+	wait "$background"
+	node_is v 1 outages 0
+}
+
 troubles() { dstctl node show v --json | jq 'map(.outages) | add'; dmesg_since | grep -E 'outdated|reconnecting|degraded' || :; }
 # renews: the session gets new keys several times under load, and the volume does not notice
 renews() {
@@ -94,6 +108,25 @@ renews() {
 	ns=far exported e "$(disk b 16)" --listen "$far" --allow key:test-a=write
 	volume v --raw --no-wait --connections 2 "dst://$far/e?key=test-a"
 	renews
+}
+
+@test "a slow request delays them, and does not hold up the others" {
+	local before
+	far
+	key a
+	disk b 16 > /dev/null
+	modprobe dm_delay
+	ns=far exported e "$(dm_disk slow "0 16384 linear /dev/b 0
+		16384 16384 delay /dev/b 16384 0 /dev/b 16384 20000")" --listen "$far" --allow key:test-a
+	volume v --raw "dst://$far/e?key=test-a"
+	before=$(session)
+	debug rekey_bytes 1
+	background writes $((12 << 20))
+	sleep 4
+	at_most 1 dd if=/dev/zero of=/dev/dst/v bs=4k count=20 oflag=direct status=none
+	wait "$background"
+	retry 40 eval '[[ $(session) != @(null|$before) ]]'
+	node_is v 0 outages 0
 }
 
 @test "they cost an asynchronous copy no resync" {
