@@ -92,10 +92,10 @@ advice() { dstctl status v --json | jq -er --arg code "$1" 'first(.[0].problems[
 		raw=1 spoil "$name" $((sector * 512)) 4096
 	done < <(dstctl map v 0 | sed -nE 's/.*\((.*)\).* ([0-9]+) of its disk: shard (P|D0).*/\1 \2/p')
 	not dstctl volume scrub v --wait
-	status_says "badblocks -b 4096"
+	status_says "The first 4096 bytes of them begin at sector 0"
 	equal blocks "$(badblocks -b 4096 /dev/dst/v)" 0
-	dstctl volume clear v --sectors --accept-data-loss | grep 'nothing was written'
-	writes 0 1
+	dstctl volume clear v --sectors --accept-data-loss
+	zeroes /dev/dst/v 0 4k
 	dstctl volume scrub v --wait
 	retry 30 dstctl status v
 }
