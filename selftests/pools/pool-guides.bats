@@ -164,3 +164,26 @@ kept() { has_filling "$(device_of "$@")"; }
 	steps "Add a key to a running volume" 5
 	all_well alpha
 }
+
+@test "the guide shows the encryption of the links, and turns it off and on" {
+	pools alpha beta gamma
+	on alpha volume create data --size 8M --on alpha,beta --witness-on gamma
+	on beta export add disk-b "$(disk sdc 4)" --listen 192.0.2.2 --allow "key:$(key_of beta)"
+	defer on beta export remove disk-b
+	filled alpha data
+	all_well alpha
+	page=encryption.md
+	steps "Check the links" 1
+
+	steps "For a pool" 3
+	tells alpha "links to .*: in the clear"
+	all_well alpha
+	step
+	steps "For a whole disk" 1
+	on beta export show disk-b --json | jq -e .cleartext
+
+	steps "Turn it on again" 2
+	on alpha pool show --json | jq -e '.pool.cleartext == false'
+	on beta export show disk-b --json | jq -e '.cleartext == false'
+	kept alpha data
+}
