@@ -149,6 +149,7 @@ renews() {
 	history_start /dev/dst/v
 	run -2 in_ns far dstctl export set e
 	refused "either --tls or --encryption off" in_ns far dstctl export set e --tls --encryption off
+	refused "TLS always encrypts" dst-serve f /dev/b --listen 127.0.0.1 --allow key:test-a --tls --encryption off --check
 	ns=far dst export set e --encryption off
 	retry 10 link_is off
 	jq -e '.exports[0] | .cleartext and .allow == ["key:test-a=takeover"]' /etc/dst/config.json

@@ -34,7 +34,7 @@ readable() {
 	equal primary "$(links a)" "local on on"
 	equal standby "$(links b)" "on local on"
 	tells a "links to ${ip[b]}, ${ip[w]}: encrypted"
-	tells w "links to .*: encrypted"
+	tells w "links from .*: encrypted"
 	on a metrics | grep -E '^dst_node_encryption\{volume="v",node="1",.*state="on"\} 1$'
 	equal sessions "$(on a export list --json | jq -r '[.[].sessions[].encryption] | unique | join(" ")')" "local on"
 }
@@ -80,5 +80,10 @@ readable() {
 	equal "readable packets" "$(readable a b)" 0
 	# DST 1.0 would refuse the file.
 	not inside b grep cleartext /etc/dst/pool.json
+	warning_allow 'gets the settings of its pool again'
+	on b export set "$(copy_of b)" --encryption off
+	retry 10 links_are a "local off on"
+	pool b
+	retry 10 links_are a "local on on"
 	all_well a b
 }

@@ -138,6 +138,8 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 	config->max_sessions = (u32)sessions;
 	config->access.tls = tls;
 	config->access.clear = json_is_true(json_object_get(json, "cleartext"));
+	if (tls && config->access.clear)
+		return fail(error, "TLS always encrypts. Do without it, or leave encryption on");
 	spec->store.read_only = read_only;
 	return parse_store(&spec->store, device, create, nbd, error) &&
 	       add_all(spec, allow, add_rule, error) &&

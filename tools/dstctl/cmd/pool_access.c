@@ -93,9 +93,17 @@ int take_pool_access(const struct context *ctx, struct pool *pool, uint8_t clear
 		json_object_set_new(pool->config, "cleartext", json_true());
 	else if (cleartext)
 		json_object_del(pool->config, "cleartext");
+	if (option(ctx, "tls"))
+		json_object_del(pool->config, "cleartext");
 	if (option(ctx, "tls") || option(ctx, "no-tls"))
 		json_object_set_new(pool->config, "tls", json_boolean(option(ctx, "tls")));
 	return take_key(ctx, pool) || take_addresses(ctx, pool);
+}
+
+static int is_clear(const struct dst_export_info *info, void *arg)
+{
+	(void)arg;
+	return info->cleartext;
 }
 
 /* The module refuses a list that would cut off a machine which uses the export. */
@@ -108,9 +116,6 @@ int update_pool_exports(const struct context *ctx, const struct pool *pool)
 	int err;
 
 	DST_OPTS(dst_export_settings, settings, .allow = rules, .tls = tls, .no_tls = !tls);
-	/* A module of 1.0 may still be loaded, and knows no such setting. */
-	if (json_flag(pool->config, "cleartext") || option(ctx, "encryption"))
-		settings.cleartext = json_flag(pool->config, "cleartext") ? DST_ON : DST_OFF;
 	json_array_foreach(pool->copies, i, copy) {
 		name = json_text(copy, "name");
 		allow = json_object_get(export_of_copy(pool, name, json_text(copy, "key")),
@@ -118,6 +123,10 @@ int update_pool_exports(const struct context *ctx, const struct pool *pool)
 		for (k = 0; k < MAX_RULES; k++)
 			rules[k] = word_at(allow, k);
 		settings.nr_allow = (uint32_t)json_array_size(allow);
+		/* A module of 1.0 may still be loaded, and refuses this setting. */
+		settings.cleartext = json_flag(pool->config, "cleartext") ? DST_ON :
+				     dst_export__for_each(ctx->dst, name, is_clear, NULL) > 0 ?
+				     DST_OFF : DST_KEEP;
 		err = dst_export__set(ctx->dst, name, &settings);
 		if (err && err != -ENOENT)
 			return refused(ctx);

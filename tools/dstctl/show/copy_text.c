@@ -126,7 +126,7 @@ void print_export_status(FILE *out, const json_t *export, int columns)
 		snprintf(text, sizeof(text), "primary: %s", writer_text(export, writer));
 		print_wrapped(out, text, columns);
 	}
-	print_links(out, json_object_get(export, "sessions"), "peer", columns);
+	print_links(out, json_object_get(export, "sessions"), true, columns);
 	snprintf(text, sizeof(text), "connections denied: %ju. The last one came from %s",
 		 (uintmax_t)json_number(export, "denied"), json_text(export, "last_denied"));
 	if (json_number(export, "denied"))

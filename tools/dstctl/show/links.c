@@ -38,8 +38,8 @@ static json_t *machines_with(const json_t *links, const char *key, uint32_t encr
 	return machines;
 }
 
-/* Prints a line for each kind of protection among @links, which are nodes or sessions. */
-void print_links(FILE *out, const json_t *links, const char *key, int columns)
+/* Prints a line for each kind of protection among @links: nodes, or with @incoming sessions. */
+void print_links(FILE *out, const json_t *links, bool incoming, int columns)
 {
 	json_t *machines, *unused;
 	const char *host, *before;
@@ -50,10 +50,12 @@ void print_links(FILE *out, const json_t *links, const char *key, int columns)
 
 	for (encryption = DST_ENCRYPTION_ON; encryption < sizeof(texts) / sizeof(*texts);
 	     encryption++) {
-		machines = machines_with(links, key, encryption);
+		machines = machines_with(links, incoming ? "peer" : "where", encryption);
 		line = json_object_size(machines) ? open_memstream(&text, &len) : NULL;
 		if (line) {
-			before = json_object_size(machines) > 1 ? "links to " : "link to ";
+			fprintf(line, "%s %s", json_object_size(machines) > 1 ? "links" : "link",
+				incoming ? "from" : "to");
+			before = " ";
 			json_object_foreach(machines, host, unused) {
 				fprintf(line, "%s%s", before, host);
 				before = ", ";

@@ -29,7 +29,7 @@ void print_brief_status(FILE *out, const json_t *volumes, const json_t *exports,
 
 /* links.c */
 const char *link_state_name(uint32_t state);
-void print_links(FILE *out, const json_t *links, const char *key, int columns);
+void print_links(FILE *out, const json_t *links, bool incoming, int columns);
 const char *encryption_setting(const json_t *export);
 
 /* checksums.c */

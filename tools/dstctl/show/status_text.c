@@ -261,7 +261,7 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 	print_role(out, volume, terminal->columns);
 	print_nodes(out, volume, terminal->columns);
 	print_bars(out, volume);
-	print_links(out, json_object_get(volume, "nodes"), "where", terminal->columns);
+	print_links(out, json_object_get(volume, "nodes"), false, terminal->columns);
 	print_upkeep(out, volume, terminal->columns);
 	print_releases(out, volume, terminal->columns);
 	for (i = 0; i < json_array_size(problems); i++)
