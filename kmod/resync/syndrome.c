@@ -15,6 +15,7 @@
  * @bad:	those with sectors that they can't read
  * @mismatched:	sectors in which the shards still disagree
  * @corrected:	those that were overwritten
+ * @valid:	no node has come or gone while the rows were read
  * @missed:	a row was not compared on all holders
  * @unreadable:	a row has too few shards, and that is news
  * @repair_stopped: such a row has kept the repair of a holder from the later rows
@@ -29,6 +30,7 @@ struct findings {
 	unsigned long bad;
 	u32 mismatched;
 	u32 corrected;
+	bool valid;
 	bool missed;
 	bool unreadable;
 	bool repair_stopped;
@@ -80,7 +82,7 @@ static bool has_sector_holder(const struct findings *f, const struct dstb_row *r
 /* Nothing can verify the shards that may be newer. With their old sums they would turn wrong. */
 static void forget_unsure(const struct findings *f, const struct dstb_row *row)
 {
-	unsigned long shards = dstb_sync_is_valid(f->copier) ? row->unsure : 0;
+	unsigned long shards = row->unsure;
 	u32 shard;
 
 	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
@@ -112,8 +114,10 @@ static int assess(struct findings *f, const struct dstb_row *row)
 	int err = 0;
 
 	if (!f->order && row->mismatched &&
-	    dstb_mismatch_has(s->path->wi, row->address, DST_DISK_ROW))
+	    dstb_mismatch_has(s->path->wi, row->address, DST_DISK_ROW)) {
+		forget_unsure(f, row);
 		return 0;
+	}
 	f->mismatched += row->mismatched;
 	if (row->mismatched)
 		pr_warn_ratelimited("volume %s: scrub: data and parity disagree in the row of sector %llu, and any shard may be wrong\n",
@@ -122,7 +126,7 @@ static int assess(struct findings *f, const struct dstb_row *row)
 	for_each_set_bit(leg, &read, entry->nr)
 		if (!err && row->wrong[entry->shards[leg]])
 			err = blame(f, row, leg, row->wrong[entry->shards[leg]]);
-	if (!err && dstb_sync_is_valid(f->copier))
+	if (!err && f->valid)
 		sum_row(f, row);
 	if (dstb_extent_copies(s->word.geo, entry, read) > 1)
 		__set_bit(row - s->all, f->compared);
@@ -146,11 +150,15 @@ static int scrub_with(struct findings *f, u32 holders)
 	dstb_for_each_row(s)
 		row->agreement = DSTB_SHARDS_COMPARED;
 	err = dstb_run_read_rows(copier) == -EAGAIN ? -EAGAIN : 0;
+	f->valid = dstb_sync_is_valid(copier);
 	dstb_for_each_row(s) {
+		/* The end of a check says that no shard is newer than its sum. */
+		if (row->unsure && !f->valid)
+			err = -EAGAIN;
 		if (err)
 			break;
 		if (dstb_row_error(s, row) && row->agreement != DSTB_SHARDS_DIFFER) {
-			if (dstb_sync_is_valid(copier))
+			if (f->valid)
 				dstb_row_list_damage(s, row);
 			f->unreadable |= !dstb_erased_shards(copier->sync->wi, row->address);
 			forget_unsure(f, row);
