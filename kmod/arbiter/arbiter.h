@@ -261,7 +261,7 @@ const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_m
 			      void **payload);
 const char *dstb_login_message(struct dstb_login *login, const struct dstb_wire_msg *msg);
 u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
-		    struct dst_wire_challenge *challenge, char *text);
+		    struct dst_wire_long_challenge *challenge, char *text);
 struct dstb_wire_msg dstb_login_challenge(const struct dstb_login *login);
 const char *dstb_login_encrypt(struct dstb_login *login, struct dstb_record_keys *keys);
 u32 dstb_login_starttls(struct dstb_port *port, const struct dstb_login *login, char *text);

@@ -255,7 +255,7 @@ static u32 choose_mark(const struct dstb_login *login, const struct dstb_access 
 }
 
 static void make_challenge(struct dstb_login *login, const struct dstb_secret *secret,
-			   struct dst_wire_challenge *challenge)
+			   struct dst_wire_long_challenge *challenge)
 {
 	get_random_bytes(challenge->nonce, sizeof(challenge->nonce));
 	if (login->peer.mark)
@@ -278,7 +278,7 @@ static void make_challenge(struct dstb_login *login, const struct dstb_secret *s
  * Return: DST_WIRE_OK, or the status of a REJECT.
  */
 u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
-		    struct dst_wire_challenge *challenge, char *text)
+		    struct dst_wire_long_challenge *challenge, char *text)
 {
 	struct dstb_secret secret;
 	struct dstb_arbiter *arb;
@@ -307,7 +307,7 @@ struct dstb_wire_msg dstb_login_challenge(const struct dstb_login *login)
 {
 	return (struct dstb_wire_msg) {
 		.op = DST_WIRE_CHALLENGE,
-		.length = DST_WIRE_SHORT_CHALLENGE +
+		.length = sizeof(struct dst_wire_challenge) +
 			  (login->peer.mark == DST_WIRE_MARK_ENCRYPT ? DST_WIRE_NOISE : 0),
 	};
 }

@@ -153,14 +153,14 @@ void dstb_record_key_derive(struct dstb_record_key *key, const u8 *secret)
 /* Begins the exchange of a connection, at either end. The caller erases @noise if it fails. */
 void dstb_exchange_begin(struct dstb_noise *noise, const struct dstb_secret *secret,
 			 const struct dst_wire_auth *auth,
-			 const struct dst_wire_challenge *challenge)
+			 const struct dst_wire_long_challenge *challenge)
 {
-	u8 prologue[sizeof(*auth) + DST_WIRE_SHORT_CHALLENGE], psk[LEN];
+	u8 prologue[sizeof(*auth) + sizeof(struct dst_wire_challenge)], psk[LEN];
 	u64 ephemeral[LEN / sizeof(u64)];
 
 	get_random_bytes(ephemeral, sizeof(ephemeral));
 	memcpy(prologue, auth, sizeof(*auth));
-	memcpy(prologue + sizeof(*auth), challenge, DST_WIRE_SHORT_CHALLENGE);
+	memcpy(prologue + sizeof(*auth), challenge, sizeof(prologue) - sizeof(*auth));
 	dstb_hmac(secret->bytes, "noise", 5, psk);
 	dstb_noise_init(noise, psk, (const u8 *)ephemeral, prologue, sizeof(prologue));
 	memzero_explicit(psk, sizeof(psk));

@@ -45,7 +45,7 @@ void dstb_record_key_derive(struct dstb_record_key *key, const u8 *secret);
 
 void dstb_exchange_begin(struct dstb_noise *noise, const struct dstb_secret *secret,
 			 const struct dst_wire_auth *auth,
-			 const struct dst_wire_challenge *challenge);
+			 const struct dst_wire_long_challenge *challenge);
 void dstb_exchange_end(struct dstb_noise *noise, bool is_target, struct dstb_record_keys *keys);
 
 void dstb_nonce_mark(u8 *nonce, enum dst_wire_mark mark);

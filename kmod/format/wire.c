@@ -377,8 +377,8 @@ const char *dstb_wire_check_auth(const struct dstb_wire_msg *msg, const struct d
 const char *dstb_wire_check_challenge(const struct dstb_wire_msg *msg)
 {
 	return msg->op == DST_WIRE_CHALLENGE &&
-	       (has_only_length(msg, sizeof(struct dst_wire_challenge)) ||
-		has_only_length(msg, DST_WIRE_SHORT_CHALLENGE)) ? NULL : "no CHALLENGE";
+	       (has_only_length(msg, sizeof(struct dst_wire_long_challenge)) ||
+		has_only_length(msg, sizeof(struct dst_wire_challenge))) ? NULL : "no CHALLENGE";
 }
 
 /* Like dstb_wire_check_challenge(), for the answer to a CHALLENGE with a message of Noise. */

@@ -292,7 +292,7 @@ static u32 offer_of(const struct dstb_addr *addr)
 
 /* Answers the first message of Noise. HELLO follows at once, so this costs no round trip. */
 static noinline_for_stack int encrypt(struct handshake *hs, const struct dst_wire_auth *auth,
-				      struct dst_wire_challenge *challenge)
+				      struct dst_wire_long_challenge *challenge)
 {
 	struct dstb_wire_msg msg = { .op = DST_WIRE_ENCRYPT, .length = DST_WIRE_NOISE };
 	struct dstb_record_keys keys;
@@ -329,7 +329,7 @@ static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire
 	};
 	struct dstb_wire_msg msg = { .op = DST_WIRE_AUTH, .length = sizeof(m.auth) };
 	u32 offer = offer_of(hs->cfg->addr);
-	struct dst_wire_challenge challenge;
+	struct dst_wire_long_challenge challenge;
 	struct dstb_proofs proofs;
 	const char *why;
 	int err;
@@ -358,7 +358,7 @@ static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire
 	memcpy(hello->proof, proofs.initiator, sizeof(hello->proof));
 	hs->mark = dstb_nonce_get_mark(challenge.nonce);
 	if (hs->mark != DST_WIRE_MARK_ENCRYPT)
-		return msg.length == DST_WIRE_SHORT_CHALLENGE ? 0 : io_failed(hs, -EBADMSG);
+		return msg.length == sizeof(struct dst_wire_challenge) ? 0 : io_failed(hs, -EBADMSG);
 	if (offer != DST_WIRE_MARK_ENCRYPT || hs->needs_tls)
 		return protocol_error(hs, "encrypts, although that was not offered");
 	return msg.length == sizeof(challenge) ? encrypt(hs, &m.auth, &challenge) :

@@ -153,7 +153,7 @@ struct dstb_tctl {
 		char text[DST_WIRE_TEXT]; /* payload of REJECT */
 	};
 	struct dst_wire_hdr challenge_hdr;
-	struct dst_wire_challenge challenge;
+	struct dst_wire_long_challenge challenge;
 	struct dst_wire_hdr pong;	/* reply to a PING */
 	struct dst_wire_hdr bye;
 	struct dst_wire_hdr suspending;

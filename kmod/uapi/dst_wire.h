@@ -62,7 +62,7 @@ enum dst_wire_op {
 	/* before HELLO; the tag is an enum dst_wire_tls. A TLS handshake follows the reply */
 	DST_WIRE_STARTTLS = 12,
 	DST_WIRE_AUTH = 13, /* payload: struct dst_wire_auth; right before HELLO */
-	DST_WIRE_CHALLENGE = 14, /* payload: struct dst_wire_challenge; or REJECT */
+	DST_WIRE_CHALLENGE = 14, /* payload: struct dst_wire_[long_]challenge; or REJECT */
 	/* with DST_WIRE_FEAT_RECENT: drop the writes from before the previous FORGET */
 	DST_WIRE_FORGET = 15,
 	/* payload: the second message of Noise. HELLO and all later messages are in TLS records */
@@ -229,16 +229,25 @@ struct dst_wire_auth {
 	__le32 reserved;
 } __attribute__((packed, aligned(8)));
 
-#define DST_WIRE_NOISE		(DST_WIRE_SECRET + DST_WIRE_TAG)	/* bytes of its messages */
-#define DST_WIRE_SHORT_CHALLENGE (2 * DST_WIRE_SECRET)		/* bytes without one */
-
 /**
  * struct dst_wire_challenge - the target's answer to AUTH
  * @nonce:	random, and new for each connection. It has a mark only if that of AUTH has one
  * @proof:	that the target has the secret
- * @noise:	the first message of Noise. It is sent only with DST_WIRE_MARK_ENCRYPT
  */
 struct dst_wire_challenge {
+	__u8 nonce[DST_WIRE_SECRET];
+	__u8 proof[DST_WIRE_SECRET];
+} __attribute__((packed, aligned(8)));
+
+#define DST_WIRE_NOISE		(DST_WIRE_SECRET + DST_WIRE_TAG)	/* bytes of its messages */
+
+/**
+ * struct dst_wire_long_challenge - that answer if its nonce has DST_WIRE_MARK_ENCRYPT
+ * @nonce:	as in struct dst_wire_challenge
+ * @proof:	likewise
+ * @noise:	the first message of Noise
+ */
+struct dst_wire_long_challenge {
 	__u8 nonce[DST_WIRE_SECRET];
 	__u8 proof[DST_WIRE_SECRET];
 	__u8 noise[DST_WIRE_NOISE];

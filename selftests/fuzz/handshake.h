@@ -52,7 +52,7 @@ struct stream {
 	struct dstb_wire_msg msg;
 	union {				/* the start of the payload */
 		struct dst_wire_auth auth;
-		struct dst_wire_challenge challenge;
+		struct dst_wire_long_challenge challenge;
 		u8 encrypt[DST_WIRE_NOISE];
 		struct dst_wire_hello hello;
 		struct dst_wire_welcome welcome;
@@ -73,7 +73,7 @@ struct link {
 	struct dst_wire_welcome welcome;
 	struct dst_wire_ends ends;
 	struct dst_wire_auth auth;	/* the first one that was sent */
-	struct dst_wire_challenge challenge;
+	struct dst_wire_long_challenge challenge;
 	u8 proof[DST_WIRE_SECRET];	/* the right one for that challenge */
 	int mark;			/* of that challenge */
 	u8 encrypt[DST_WIRE_NOISE];	/* the right payload after the mark ENCRYPT */

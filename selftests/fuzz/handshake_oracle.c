@@ -89,7 +89,7 @@ static void begin_records(struct link *link, struct stream *stream)
 /* Noise itself is the target's code, which selftests/unit/noise.c checks. */
 static void take_noise(struct link *link)
 {
-	u8 prologue[sizeof(link->auth) + DST_WIRE_SHORT_CHALLENGE], psk[DST_WIRE_SECRET];
+	u8 prologue[sizeof(link->auth) + sizeof(struct dst_wire_challenge)], psk[DST_WIRE_SECRET];
 	u8 ephemeral[DST_WIRE_SECRET] = { 0, link - links }, secrets[2][DST_WIRE_SECRET];
 	const struct link *other;
 	struct dstb_noise noise;
@@ -98,7 +98,7 @@ static void take_noise(struct link *link)
 		MUST(other == link ||
 		     memcmp(other->challenge.noise, link->challenge.noise, DST_WIRE_SECRET));
 	memcpy(mempcpy(prologue, &link->auth, sizeof(link->auth)), &link->challenge,
-	       DST_WIRE_SHORT_CHALLENGE);
+	       sizeof(struct dst_wire_challenge));
 	hmac(link->auth.key, "noise", 5, psk);
 	dstb_noise_init(&noise, psk, ephemeral, prologue, sizeof(prologue));
 	MUST(dstb_noise_read(&noise, link->challenge.noise, 0));

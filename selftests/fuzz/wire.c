@@ -232,8 +232,8 @@ int fuzz_one(const uint8_t *data, size_t len)
 		if (msg.op == DST_WIRE_STARTTLS && !fuzz_refused(dstb_wire_check_starttls(&msg)))
 			MUST(msg.tag && msg.tag <= DST_WIRE_TLS_X509 && !dstb_wire_payload(&msg));
 		if (!fuzz_refused(dstb_wire_check_challenge(&msg)))
-			MUST(dstb_wire_payload(&msg) == sizeof(struct dst_wire_challenge) ||
-			     dstb_wire_payload(&msg) == DST_WIRE_SHORT_CHALLENGE);
+			MUST(dstb_wire_payload(&msg) == sizeof(struct dst_wire_long_challenge) ||
+			     dstb_wire_payload(&msg) == sizeof(struct dst_wire_challenge));
 		if (!fuzz_refused(dstb_wire_check_encrypt(&msg)))
 			MUST(dstb_wire_payload(&msg) == DST_WIRE_NOISE);
 		if (msg.op == DST_WIRE_AUTH && len - head >= sizeof(struct dst_wire_auth))

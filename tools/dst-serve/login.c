@@ -163,7 +163,7 @@ void login_continue_tls(struct conn *conn)
 
 static void answer_auth(struct conn *conn)
 {
-	struct dst_wire_challenge *challenge = &conn->challenge_payload;
+	struct dst_wire_long_challenge *challenge = &conn->challenge_payload;
 	u32 status = dstb_login_auth(&conn->listener->port, &conn->login, challenge, conn->text);
 	struct dstb_wire_msg msg = dstb_login_challenge(&conn->login);
 

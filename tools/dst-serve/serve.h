@@ -162,7 +162,7 @@ struct conn {
 	struct list_head output;	/* of struct message */
 	u32 output_done;		/* bytes of the first one that were sent */
 	struct message challenge, answer, pong, suspending, bye;
-	struct dst_wire_challenge challenge_payload;
+	struct dst_wire_long_challenge challenge_payload;
 	union {
 		struct dst_wire_welcome welcome;
 		char text[DST_WIRE_TEXT];

@@ -162,7 +162,7 @@ static void begin_records(struct link *link)
 }
 
 /* Takes a CHALLENGE of either end. */
-static void begin_exchange(struct link *link, const struct dst_wire_challenge *challenge)
+static void begin_exchange(struct link *link, const struct dst_wire_long_challenge *challenge)
 {
 	dstb_proofs_compute(known_secret(), &link->auth, challenge->nonce, &link->proofs);
 	dstb_exchange_begin(&link->noise, known_secret(), &link->auth, challenge);
@@ -181,7 +181,7 @@ static void check_proven(const struct link *link)
 		said[link->encrypted] = fprintf(stderr, "%s\n", texts[link->encrypted]) > 0;
 }
 
-static void take_challenge(struct link *link, struct dst_wire_challenge *challenge)
+static void take_challenge(struct link *link, struct dst_wire_long_challenge *challenge)
 {
 	begin_exchange(link, challenge);
 	if (!dstb_noise_read(&link->noise, challenge->noise, 0))
@@ -290,7 +290,7 @@ static void fill_proof(struct link *link, uint8_t *proof, const uint8_t *right)
 
 static void fill_keys(struct link *link, uint8_t op, void *payload)
 {
-	struct dst_wire_challenge *challenge = payload;
+	struct dst_wire_long_challenge *challenge = payload;
 	struct dst_wire_hello *hello = payload;
 
 	if (op == DST_WIRE_AUTH) {
