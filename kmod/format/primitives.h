@@ -25,7 +25,7 @@
 #if NETTLE_VERSION_MAJOR < 4
 #define nettle_digest(name, ctx, len, out)	name##_digest(ctx, len, out)
 #else
-#define nettle_digest(name, ctx, len, out)	name##_digest(ctx, out)
+#define nettle_digest(name, ctx, len, out)	((void)(len), name##_digest(ctx, out))
 #endif
 
 static inline void sha256(const u8 *data, size_t len, u8 *hash)

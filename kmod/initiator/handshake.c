@@ -159,7 +159,8 @@ static int io_failed(const struct handshake *hs, int err)
 		return tls_failed(hs, -EKEYREJECTED);
 	if (err == -EBADMSG)
 		return dstb_error(hs->errmsg, -ECONNRESET,
-				  "%s: data was changed on its way through the network", hs->target);
+				  "%s: data was changed on its way through the network",
+				  hs->target);
 	if (err == -ETIMEDOUT)
 		return dstb_error(hs->errmsg, err, "%s: connected, but no answer for %u s",
 				  hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
@@ -291,8 +292,8 @@ static u32 offer_of(const struct dstb_addr *addr)
 }
 
 /* Answers the first message of Noise. HELLO follows at once, so this costs no round trip. */
-static noinline_for_stack int encrypt(struct handshake *hs, const struct dst_wire_auth *auth,
-				      struct dst_wire_long_challenge *challenge)
+static noinline_for_stack int exchange_keys(struct handshake *hs, const struct dst_wire_auth *auth,
+					    struct dst_wire_long_challenge *challenge)
 {
 	struct dstb_wire_msg msg = { .op = DST_WIRE_ENCRYPT, .length = DST_WIRE_NOISE };
 	struct dstb_record_keys keys;
@@ -358,10 +359,11 @@ static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire
 	memcpy(hello->proof, proofs.initiator, sizeof(hello->proof));
 	hs->mark = dstb_nonce_get_mark(challenge.nonce);
 	if (hs->mark != DST_WIRE_MARK_ENCRYPT)
-		return msg.length == sizeof(struct dst_wire_challenge) ? 0 : io_failed(hs, -EBADMSG);
+		return msg.length == sizeof(struct dst_wire_challenge) ? 0 :
+		       io_failed(hs, -EBADMSG);
 	if (offer != DST_WIRE_MARK_ENCRYPT || hs->needs_tls)
 		return protocol_error(hs, "encrypts, although that was not offered");
-	return msg.length == sizeof(challenge) ? encrypt(hs, &m.auth, &challenge) :
+	return msg.length == sizeof(challenge) ? exchange_keys(hs, &m.auth, &challenge) :
 						 io_failed(hs, -EBADMSG);
 }
 

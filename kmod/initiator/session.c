@@ -32,7 +32,7 @@
 #define LONG_TRANSFER	SZ_32K		/* bytes in a socket */
 #define MAX_IO_OPT	(16U << 20)	/* bytes */
 #define MAX_DRAIN	(4 * HZ)	/* for the last packets. ARP keeps a packet for 3 s */
-#define REKEY_MARGIN	(64ULL << 30)	/* bytes, while the commands do not end in time for new keys */
+#define REKEY_MARGIN	(64ULL << 30)	/* bytes, for commands that delay the new keys */
 #define DRAIN_POLL_MS	10		/* a closed socket reports no events */
 
 static void close_queues(struct dstb_session *session)

@@ -121,7 +121,7 @@ struct dstb_conn {
 	bool rx_held;			/* set by ops->message: until dstb_conn_start() */
 	bool rx_paused;			/* ops->header has not accepted rx_msg yet */
 
-	u64 tls_bytes;			/* with records: bytes sent or received, whichever is more */
+	u64 tls_bytes;			/* with records: the more of bytes sent and received */
 	struct wait_queue_entry tx_wait; /* for MPTCP, which calls no write_space in Linux 6.12 */
 	void (*saved_data_ready)(struct sock *sk);
 	void (*saved_write_space)(struct sock *sk);

@@ -87,6 +87,8 @@ renews() {
 	debug rekey_bytes $((64 << 10))
 	history_start /dev/dst/v --pause 500
 	for n in {1..4}; do
+		# shellcheck disable=SC2034 # eval reads it
+		# shellcheck disable=SC2034 # eval reads it
 		sessions[n]=$(session)
 		retry 10 eval '[[ $(session) != @(null|${sessions[n]}) ]]'
 	done

@@ -33,7 +33,9 @@ void key_draw(u64 seed)
 
 int key_load(struct dst_handle *dst)
 {
-	static const unsigned char secret[DST_KEY_SECRET_BYTES] = { [DST_KEY_SECRET_BYTES - 1] = 1 };
+	static const unsigned char secret[DST_KEY_SECRET_BYTES] = {
+		[DST_KEY_SECRET_BYTES - 1] = 1,
+	};
 
 	return keyed ? dst_key__set(dst, KEY, secret, 1) : 0;
 }

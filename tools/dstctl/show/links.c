@@ -74,5 +74,6 @@ const char *encryption_setting(const json_t *export)
 {
 	if (json_flag(export, "tls"))
 		return "on, by TLS";
-	return json_flag(export, "cleartext") ? "off" : "on. The status shows how each link is protected";
+	return json_flag(export, "cleartext") ? "off" :
+						"on. The status shows how each link is protected";
 }
