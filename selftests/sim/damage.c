@@ -357,17 +357,43 @@ static bool is_kept(unsigned int i)
 	return false;
 }
 
-void cold_mend(void)
+/* Returns true if damage may have gone beyond the redundancy of a cold block. */
+static bool is_doubtful(void)
 {
-	bool is_doubtful = !has_no_excuse();
+	bool doubt = !has_no_excuse();
 	unsigned int i;
 
-	if (!is_written)
+	for (i = 0; is_written && i < COLD_BLOCKS; i++)
+		doubt |= cold[i].may_fail || cold[i].may_be_wrong;
+	return is_written && doubt;
+}
+
+static int accept_data(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	struct dst_volume_scrub_opts opts = { .sz = sizeof(opts), .accept = true };
+
+	(void)a;
+	(void)b;
+	return dst_volume__scrub(dst, VOLUME, &opts);
+}
+
+void cold_restore(void)
+{
+	if (!is_doubtful())
 		return;
-	for (i = 0; i < COLD_BLOCKS; i++)
-		is_doubtful |= cold[i].may_fail || cold[i].may_be_wrong;
+	say("the cold blocks are restored from a backup");
+	cold_write();
+	/* Only a person ends the warning about copies that differed without a sum. */
+	if (volume.status.info.maybe_wrong)
+		operator_did((unsigned int)volume.home, "volume scrub", accept_data, 0, 0);
+}
+
+void cold_mend(void)
+{
+	unsigned int i;
+
 	/* Without a doubt, a later scrub must find the damage, and no read helps it. */
-	if (!is_doubtful)
+	if (!is_doubtful())
 		return;
 	scrub_all();
 	run_beside(read_blocks);
@@ -375,8 +401,7 @@ void cold_mend(void)
 		if (cold[i].failed && !cold[i].may_be_wrong && has_no_excuse() && is_kept(i))
 			finding("cold block %u is refused after a scrub, and a holder has it", i);
 	cold_check();
-	say("the cold blocks are restored from a backup");
-	cold_write();
+	cold_restore();
 }
 
 int tables_compare(void)

@@ -163,6 +163,12 @@ void repair_pass(void)
 		operator_does((unsigned int)volume.home, CHANGE, set_param, SYNCHRONOUS, 0);
 		return;
 	}
+	/* A node that may have the last version of lost sectors stays until they are written. */
+	if (ended && status->leaving && status->info.lost) {
+		last = now();
+		cold_restore();
+		return;
+	}
 	/* After a loss, the volume may have gone back to a record from the time of a cancel. */
 	again = pass_cancelled || (pass_ever_cancelled && oracle_excuse());
 	if (!volume.moves || !ended || !unfinished || !(again || status->info.no_room))

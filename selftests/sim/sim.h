@@ -739,6 +739,8 @@ bool cold_was_refused(pid_t reader);
 void cold_check(void);
 /* All faults have ended. Checks the blocks that may be beyond repair, and writes them again. */
 void cold_mend(void);
+/* Writes the cold blocks again, but only if they may be beyond repair. */
+void cold_restore(void);
 /* Returns 1 if the table of a holder lacks the sum of a block. */
 int tables_compare(void);
 bool block_is_damaged(struct event *e);
