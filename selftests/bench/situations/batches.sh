@@ -3,9 +3,10 @@
 # A program writes 4 KiB to a mirror of a local disk and one that is 0.2 ms away, with one system call for each write. This runs
 # on Linux 6.12 in a VM that counts instructions: those of both ends, above the raw disk, without idle time. In one kernel, the
 # same workers serve both ends. A target apart is `dst-serve` at real-time priority, so the workers only send, as on two machines.
+# The peers do not encrypt, so DST has `--encryption off` here.
 # counts instructions
 # systems: dst md
-there=127.0.0.1
+there=127.0.0.1 encryption=off
 echo 16 > /proc/sys/vm/nr_hugepages
 mkfifo /tmp/go
 exec 3<> /tmp/go

@@ -3,9 +3,10 @@
 # A program reads 4 KiB from a remote disk, with one system call for each read. This runs on Linux 6.12 in a VM that counts
 # instructions: those of both ends, above the raw disk. The last figure is for a disk that takes 0.3 ms. The link takes no time,
 # and the same workers serve both ends, so depth 32 is the best case. For two machines, see `batches`.
+# The peers do not encrypt, so DST has `--encryption off` here.
 # counts instructions
 # systems: dst dst-off nvme
-there=127.0.0.1
+there=127.0.0.1 encryption=off
 echo 16 > /proc/sys/vm/nr_hugepages
 # cost DEVICE DEPTH: prints the nanoseconds, which are instructions, for each read
 cost() {
