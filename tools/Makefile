@@ -23,7 +23,7 @@ ifeq ($(WERROR),1)
   override CFLAGS += -Werror
 endif
 
-sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
+sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c dstctl/*/*/*.c))
 objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
 objects += build/text.o build/text_file.o
 objects += build/blank.o build/proof.o build/record.o build/election.o
@@ -127,7 +127,7 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/adv
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build
 
-build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/cmd/% build/pool/%,$(objects)) | lib
+build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/cmd/% build/cluster/% build/remote/% build/pool/%,$(objects)) | lib
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid \
 		-lkeyutils -lnettle -lsmartcols -Wl,-rpath-link,$(LIB)/build
@@ -172,7 +172,7 @@ uninstall:
 clean:
 	$(Q)rm -rf build
 
--include $(wildcard build/*.d build/*/*.d)
+-include $(wildcard build/*.d build/*/*.d build/*/*/*.d)
 
 # An old dependency file may name a source that has moved.
 ../kmod/%.h: ;

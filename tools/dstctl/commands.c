@@ -2,8 +2,7 @@
 /*
  * The table of commands.
  */
-#include "cmd/move.h"
-#include "cmd/snapshots.h"
+#include "cmd/snapshot/snapshots.h"
 #include "commands.h"
 
 static const struct option_def no_options[] = { { 0 } };

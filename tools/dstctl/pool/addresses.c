@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pool/cluster.h"
+#include "pool/pool.h"
 
 #define CONNECT_SECONDS	2
 

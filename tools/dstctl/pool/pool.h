@@ -78,6 +78,19 @@ struct pool {
 	json_t *snapshots;
 };
 
+/* addresses.c */
+const char *host_of(const char *uri);
+json_t *own_addresses(void);
+bool is_ip_address(const char *text);
+bool resolves_to(const char *name, const char *address);
+bool accepts_connections(const char *uri);
+
+/* superblock.c */
+void add_superblock(json_t *copy);
+const json_t *superblock_of(const json_t *copy);
+bool has_other_address(const json_t *copy, const char *listen);
+bool is_later(const json_t *superblock, const json_t *than);
+
 /* hung_disk.c */
 const char *why_pool_hangs(const struct pool *pool);
 

@@ -4,7 +4,7 @@
  */
 #include <arpa/inet.h>
 
-#include "pool/cluster.h"
+#include "pool/pool.h"
 
 struct reading {
 	enum dstb_disk_state state;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "pool/cluster.h"
+#include "pool/pool.h"
 
 #define WATCH_MS	10000
 #define BYTES_PER_MS	400	/* 20 s more for 10,000 LVs */

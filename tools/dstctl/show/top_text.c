@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Prints the rates and the histograms of dstctl top. cmd/top.c describes a row.
+ * Prints the rates and the histograms of dstctl top. cmd/status/top.c describes a row.
  */
 #include <string.h>
 

@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the commands for a volume in pools share. Each reads the state of all machines first, checks
+ * it, and then takes the steps that are left. So it can be repeated after any interruption.
+ */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cluster/pooled.h"
+
+#define UDEV_READ_SECONDS	3
+
+/* Returns the copy of the volume on a machine, or NULL. */
+const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
+{
+	return machine_copy(machine, vol->uuid ?: "");
+}
+
+/* Returns the export of the copy on a machine, with what its superblock says; or NULL. */
+const json_t *export_on(const struct pooled *vol, const struct machine *machine)
+{
+	return json_object_get(copy_on(vol, machine), "export");
+}
+
+/* Returns true if the copy on a machine is at another site than the primary. */
+bool is_async_on(const struct pooled *vol, const struct machine *machine)
+{
+	return json_flag(export_on(vol, machine), "async");
+}
+
+/* Returns the status of the volume on its primary or on a standby, else NULL. */
+const json_t *running_on(const struct pooled *vol, const struct machine *machine)
+{
+	return vol->uuid ? machine_volume(machine, vol->uuid) : NULL;
+}
+
+/* Returns how the primary names the copy of a machine as a node. */
+const char *place_on(const struct pooled *vol, const struct machine *machine)
+{
+	if (machine == vol->primary)
+		return textf("export:%s", vol->copy);
+	return copy_address(json_object_get(machine->view, "pool"), vol->copy, vol->key);
+}
+
+/* Returns the node that the running volume has on a machine, which may be away; or NULL. */
+const json_t *node_on(const struct pooled *vol, const struct machine *machine)
+{
+	return machine_node(machine, vol->volume, machine == vol->primary);
+}
+
+/* Refuses if a machine of --on has another volume with this name. The operator may mean that. */
+int check_same_volume(struct pooled *vol, const json_t *machines)
+{
+	const struct machine *m;
+	size_t i;
+
+	for (i = 0; word_at(machines, i); i++) {
+		m = cluster_find(&vol->cluster, word_at(machines, i));
+		if (json_array_size(json_object_get(m->view, "copies")) && !copy_on(vol, m))
+			return refuse_with(ENOTUNIQ, "%s has another volume %s. %s", m->name,
+					   vol->name, "Run this on the one that you mean");
+	}
+	return 0;
+}
+
+/*
+ * Takes the uuid from the first copy found, beginning here. Another machine may still have the copy
+ * of an earlier volume with this name, if it was away during the delete.
+ */
+static int choose_uuid(struct pooled *vol)
+{
+	const struct machine *m;
+	const json_t *copy;
+	size_t i;
+
+	for (m = vol->cluster.all; !vol->uuid && m < cluster_end(&vol->cluster); m++) {
+		json_array_foreach(json_object_get(m->view, "copies"), i, copy) {
+			if (!json_is(copy, "owner", HOST_OWNER))
+				return refuse("volume %s belongs to %s. Change it there", vol->name,
+					      json_text(copy, "owner"));
+			if (i)
+				return refuse("%s has copies of two volumes %s. %s", m->name,
+					      vol->name, "See 'dstctl pool show' there");
+			vol->uuid = json_text(copy, "uuid");
+			vol->copy = json_text(copy, "name");
+			vol->key = json_text(copy, "key");
+		}
+	}
+	return 0;
+}
+
+/* Locks the volume of the first argument, and reads its state. @vol is zeroed, or was open. */
+int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines)
+{
+	return open_and_catch_up(&vol->cluster, ctx->args[0], machines) || pooled_read(vol, ctx);
+}
+
+/* Like pooled_open(), but retries once if the volume is open: udev opens it after each change. */
+int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines)
+{
+	int status = pooled_open(vol, ctx, machines) || check_same_volume(vol, machines);
+
+	if (status || !json_number(vol->volume, "open"))
+		return status;
+	sleep(UDEV_READ_SECONDS);
+	return pooled_open(vol, ctx, NULL);
+}
+
+/* Fills @vol from the views of its cluster, which must be open. */
+int pooled_read(struct pooled *vol, const struct context *ctx)
+{
+	const json_t *volume;
+	struct machine *m;
+
+	vol->ctx = ctx;
+	vol->name = ctx->args[0];
+	vol->primary = NULL;
+	vol->volume = NULL;
+	if (choose_uuid(vol))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		volume = running_on(vol, m);
+		if (!is_primary_status(volume))
+			continue;
+		if (vol->primary)
+			return refuse("volume %s runs on %s and on %s. See 'dstctl status' on both",
+				      vol->name, vol->primary->name, m->name);
+		vol->primary = m;
+		vol->volume = volume;
+	}
+	return 0;
+}
+
+int check_exists(const struct pooled *vol)
+{
+	if (vol->uuid)
+		return 0;
+	if (*vol->cluster.all->pool && check_usable(vol->cluster.all))
+		return EXIT_REFUSED;
+	if (json_object_get(vol->cluster.all->view, "volume"))
+		return refuse_with(ENOENT, "volume %s has no copy in the pool here. %s. %s",
+				   vol->name, "If it is in other pools, run this on their machines",
+				   "On whole disks, 'node add' takes an export. To delete the volume there, run 'volume stop', 'export remove', 'node wipe' and 'config save'");
+	return refuse_with(ENOENT, "no pool here has a copy of volume %s. %s. %s", vol->name,
+			   "Check the name, or run this on a machine that has one",
+			   "For a volume on whole disks, see 'dstctl help volume'");
+}
+
+/* Returns why the pool of a machine can't be used, or NULL. */
+const char *why_unusable(const struct machine *machine)
+{
+	if (machine->away)
+		return textf("can't reach %s: %s. Check 'ssh %s dstctl version'", machine->name,
+			     machine->away, machine->name);
+	if (!json_object_get(machine->view, "pool"))
+		return textf("%s: %s", machine->name, json_text(machine->view, "error"));
+	return NULL;
+}
+
+int check_usable(const struct machine *machine)
+{
+	const char *why = why_unusable(machine);
+
+	return why ? refuse_with(machine->away ? EHOSTUNREACH : ENODEV, "%s", why) : 0;
+}
+
+/* Refuses a volume without a primary that answers. */
+int check_runs(struct pooled *vol)
+{
+	const struct machine *m;
+
+	if (vol->primary || !vol->uuid)
+		return check_exists(vol);
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (m->away)
+			return check_usable(m);
+	return refuse("volume %s has no primary. 'dstctl volume assemble %s' starts it", vol->name,
+		      vol->name);
+}
+
+/* Gives a new volume the key of its first pool, and hands that to all its @machines. */
+int share_key(struct pooled *vol, const json_t *machines)
+{
+	struct cluster *cluster = &vol->cluster;
+	struct machine *first = cluster_find(cluster, word_at(machines, 0));
+	size_t i;
+
+	vol->key = vol->key ?: json_text(json_object_get(first->view, "pool"), "key");
+	for (i = 0; word_at(machines, i); i++)
+		if (key_give(cluster, vol->key, first, cluster_find(cluster, word_at(machines, i))))
+			return EXIT_REFUSED;
+	return 0;
+}
+
+/* Refuses a machine that can't have a copy of @disk_size bytes. */
+int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size)
+{
+	const json_t *volume = json_object_get(machine->view, "volume");
+	const json_t *copy = copy_on(vol, machine);
+
+	if (check_usable(machine))
+		return EXIT_REFUSED;
+	if (json_array_size(json_object_get(machine->view, "copies")) > !!copy ||
+	    (volume && !json_is(volume, "uuid", vol->uuid)))
+		return refuse_with(EEXIST, "%s has another volume %s", machine->name, vol->name);
+	if (json_is(copy, "state", "deleting"))
+		return refuse("%s", half_deleted_text(copy));
+	return check_copy_room(json_object_get(machine->view, "pool"), machine->name, copy,
+			       disk_size, false);
+}
+
+/* Returns the bytes of a disk for @size bytes of slots of the running volume. */
+uint64_t disk_size_of(const struct pooled *vol, uint64_t size)
+{
+	return disk_size_for(size, json_number(vol->volume, "data_offset"),
+			     json_number(vol->volume, "extent_size"));
+}
+
+/* Returns the command that makes and exports a copy. */
+json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
+		     const json_t *machines)
+{
+	return WORDS("copy", "create", vol->name, "--uuid", vol->uuid, "--size",
+		     textf("%ju", (uintmax_t)disk_size), textf("--tag=key=%s", vol->key),
+		     textf("--tag=first_name=%.*s", (int)(strrchr(vol->copy, '-') - vol->copy),
+			   vol->copy), "--tag",
+		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
+}
+
+/* Waits for changes of tags. A pool that fails one, as on a dying disk, then counts as absent. */
+int await_tags(struct pooled *vol)
+{
+	bool asked[MAX_MACHINES];
+	struct machine *m;
+	int status = 0;
+	size_t i;
+
+	for (i = 0; i < vol->cluster.nr; i++)
+		asked[i] = vol->cluster.all[i].asked;
+	if (!cluster_wait(&vol->cluster))
+		return 0;
+	for (i = 0, m = vol->cluster.all; i < vol->cluster.nr; i++, m++) {
+		if (!asked[i] || (m->reply && !json_number(m->reply, "status")))
+			continue;
+		if (!m->reply)
+			status = EXIT_REFUSED;
+		m->view = kept(json_pack("{s:s, s:O*}", "error", "its pool takes no changes",
+					 "volume", json_object_get(m->view, "volume")));
+		if (!status)
+			warn("warning: going on without the pool of %s", m->name);
+	}
+	return status;
+}
+
+static void ask_tag(struct pooled *vol, bool primary, const char *tag)
+{
+	struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (copy_on(vol, m) && (primary ? m == vol->primary : m != vol->primary))
+			machine_ask(m, WORDS("copy", "set", vol->copy, "--tag", tag));
+}
+
+/* Gives the copies the tag KEY=VALUE, first that of the primary. See await_tags(). */
+int tag_copies(struct pooled *vol, const char *tag)
+{
+	ask_tag(vol, true, tag);
+	if (await_tags(vol))
+		return EXIT_REFUSED;
+	ask_tag(vol, false, tag);
+	return await_tags(vol);
+}
+
+/* Marks the primary's copy as ready last, because the status there checks only that copy. */
+int make_ready(struct pooled *vol)
+{
+	ask_tag(vol, false, "state=ready");
+	if (cluster_wait(&vol->cluster))
+		return EXIT_REFUSED;
+	ask_tag(vol, true, "state=ready");
+	return cluster_wait(&vol->cluster);
+}
+
+/* Notes that the copy on a machine is to be removed as soon as it is not a node. */
+int note_departure(struct pooled *vol, const struct machine *machine)
+{
+	return note_once(&vol->cluster, NOTE_DEPARTURE, vol->name, vol->uuid, machine);
+}
+
+/* Notes that the copy on a machine needs the size of the volume. */
+int note_update(struct pooled *vol, const struct machine *machine)
+{
+	return note_once(&vol->cluster, NOTE_UPDATE, vol->name, vol->uuid, machine);
+}
+
+/* Call before pooled_open(). Adds the machines with former copies, which no superblock names. */
+int reach_departures(struct pooled *vol, const char *name)
+{
+	return cluster_reach(&vol->cluster, NULL) ||
+	       cluster_try(&vol->cluster, pending_pools(&vol->cluster, NOTE_DEPARTURE, name));
+}
+
+/* Refuses if a standby outside the cluster is attached. A standby reads each export. */
+int check_no_other_standby(struct pooled *vol)
+{
+	const struct machine *m;
+	const json_t *session;
+	const char *peer;
+	size_t i;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		json_array_foreach(json_object_get(export_on(vol, m), "sessions"), i, session) {
+			peer = json_text(session, "peer");
+			if (json_is(session, "role", "reader") && is_ip_address(host_of(peer)) &&
+			    !cluster_locate(&vol->cluster, peer))
+				return refuse_with(EBUSY, "volume %s is attached to %s, %s",
+						   vol->name, host_of(peer),
+						   "a machine without a copy. Stop it there first");
+		}
+	}
+	return 0;
+}
+
+/* Refuses the --size of a volume in pools that is no multiple of 4k. Returns an exit status. */
+int refuse_odd_size(const struct context *ctx, uint64_t size)
+{
+	return usage_error(ctx,
+			   "--size %s is %ju bytes, but a volume in pools needs a multiple of 4k. Give a suffix, as in 100G",
+			   option(ctx, "size"), (uintmax_t)size);
+}

@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl snapshot list, delete, rename, open, close, diff. None of them needs the volume.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "cmd/snapshot/snapshots.h"
+
+static struct cluster cluster;
+
+static int reach(const struct context *ctx)
+{
+	cluster.reads_only = !has_word(WORDS("delete", "rename"), ctx->command->verb);
+	return reach_snapshots(&cluster, ctx->args[0], split(option(ctx, "on"), ","));
+}
+
+/* Returns the snapshot of the first two arguments, or NULL after an error. */
+static const json_t *reach_one(const struct context *ctx)
+{
+	return reach(ctx) ? NULL : find_snapshot(&cluster, ctx->args[0], ctx->args[1]);
+}
+
+static json_t *describe(const json_t *snapshot)
+{
+	json_t *machines = kept(json_array()), *open_on = kept(json_array());
+	const struct machine *m;
+	bool origin = false;
+
+	for (m = cluster.all; m < cluster_end(&cluster); m++) {
+		if (json_is(snapshot_on(m, snapshot), "state", json_text(snapshot, "state")))
+			json_array_extend(machines, WORDS(m->name));
+		if (json_flag(snapshot_on(m, snapshot), "open"))
+			json_array_extend(open_on, WORDS(m->name));
+		origin |= !!json_find(json_object_get(m->view, "copies"), "uuid",
+				      json_text(snapshot, "uuid"));
+	}
+	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:O, s:O, s:b}",
+			 "snapshot", json_text(snapshot, "snapshot"),
+			 "id", json_text(snapshot, "id"),
+			 "volume", json_text(snapshot, "volume"),
+			 "uuid", json_text(snapshot, "uuid"),
+			 "time", number_json(lvm_number(snapshot, "time")),
+			 "size", number_json(lvm_number(snapshot, "volume_size")),
+			 "state", json_text(snapshot, "state"),
+			 "machines", machines, "open_on", open_on, "origin", origin);
+}
+
+static void add_row(struct table *table, const json_t *snapshot)
+{
+	const json_t *json = kept(describe(snapshot));
+	const char *open_on = join(json_object_get(json, "open_on"), ",");
+	json_t *notes = kept(json_array());
+
+	if (!json_is(json, "state", "ready"))
+		json_array_extend(notes, WORDS("incomplete"));
+	else if (is_of_earlier_volume(&cluster, snapshot))
+		json_array_extend(notes, WORDS("of an earlier volume: give its ID"));
+	else if (!json_flag(json, "origin"))
+		json_array_extend(notes, WORDS("its volume was deleted or moved"));
+	if (*open_on)
+		json_array_extend(notes, WORDS(textf("open on %s", open_on)));
+	table_cell(table, "%s", *json_text(json, "snapshot") ? json_text(json, "snapshot") : "-");
+	table_cell(table, "%s", json_text(json, "id"));
+	table_cell(table, "%s", snapshot_time(snapshot));
+	table_cell(table, "%s", sized(json_number(json, "size")));
+	table_cell(table, "%zu", json_array_size(json_object_get(json, "machines")));
+	table_cell(table, "%s", join(json_object_get(json, "machines"), ","));
+	table_cell(table, "%s", join(notes, "; "));
+}
+
+int snapshot_list(struct context *ctx)
+{
+	json_t *all, *snapshot, *array;
+	const struct machine *m;
+	struct table *table;
+	bool known = false;
+	size_t i;
+
+	if (reach(ctx) || (cluster.nr == 1 && check_usable(cluster.all)))
+		return EXIT_REFUSED;
+	for (m = cluster.all; m < cluster_end(&cluster); m++) {
+		if (m > cluster.all && why_unusable(m))
+			warn("warning: the list may lack snapshots: %s", why_unusable(m));
+		known |= !!json_array_size(json_object_get(m->view, "copies"));
+	}
+	all = all_snapshots(&cluster);
+	if (!known && !json_array_size(all))
+		return refuse_with(ENOENT, "no pool here has a copy or snapshot of volume %s. %s",
+				   ctx->args[0], "Check the name, or add --on MACHINE");
+	if (ctx->json) {
+		array = json_array();
+		json_array_foreach(all, i, snapshot)
+			json_array_append_new(array, describe(snapshot));
+		return print_json(array);
+	}
+	table = table_new("NAME", "ID", "TAKEN", "SIZE", "COPIES", "MACHINES", "NOTE", NULL);
+	json_array_foreach(all, i, snapshot)
+		add_row(table, snapshot);
+	return print_list(ctx, 0, NULL, table);
+}
+
+static int check_owner(const json_t *snapshot)
+{
+	if (json_is(snapshot, "owner", HOST_OWNER))
+		return 0;
+	return refuse("snapshot %s belongs to %s. Change it there", json_text(snapshot, "snapshot"),
+		      json_text(snapshot, "owner"));
+}
+
+static int report(const struct context *ctx, const json_t *snapshot, const char *what)
+{
+	json_t *absent = absent_holders(&cluster, snapshot);
+
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:s, s:O}", "volume", ctx->args[0], what,
+					    ctx->args[1], "left_on", absent));
+	printf("%s@%s: %s\n", ctx->args[0], ctx->args[1], what);
+	return 0;
+}
+
+/* Also removes the incomplete snapshots with that name. */
+int snapshot_delete(struct context *ctx)
+{
+	const json_t *snapshot;
+	struct machine *m;
+	json_t *all, *one;
+	size_t i;
+
+	if (reach(ctx))
+		return EXIT_REFUSED;
+	all = snapshots_called(&cluster, ctx->args[1], "new");
+	snapshot = json_array_get(all, 0);
+	one = snapshots_called(&cluster, ctx->args[1], "ready");
+	if (!snapshot || json_array_size(one))
+		snapshot = find_snapshot(&cluster, ctx->args[0], ctx->args[1]);
+	if (!snapshot)
+		return EXIT_REFUSED;
+	json_array_extend(all, one);
+	json_array_foreach(all, i, one)
+		if (check_owner(one) || check_no_rollback(&cluster, ctx->args[0], one))
+			return EXIT_REFUSED;
+	/* If it is in use anywhere, it keeps all its copies. */
+	for (m = cluster.all; m < cluster_end(&cluster); m++)
+		if (check_not_cloning(snapshot_on(m, snapshot)))
+			return EXIT_REFUSED;
+	for (m = cluster.all; m < cluster_end(&cluster); m++)
+		if (json_flag(snapshot_on(m, snapshot), "open"))
+			machine_ask(m, WORDS("copy", "close", json_text(snapshot, "name")));
+	return cluster_wait(&cluster) || remove_snapshots(&cluster, all) ||
+	       report(ctx, snapshot, "deleted");
+}
+
+int snapshot_rename(struct context *ctx)
+{
+	const char *name = ctx->args[2];
+	const json_t *snapshot = check_snapshot_name(name) ? NULL : reach_one(ctx);
+	json_t *note;
+
+	if (!snapshot || check_owner(snapshot))
+		return EXIT_REFUSED;
+	if (name_is_taken(&cluster, snapshot, name))
+		return refuse_with(EEXIST, "snapshot %s@%s exists. Choose another name",
+				   ctx->args[0], name);
+	note = snapshot_note(&cluster, NOTE_RENAME_SNAPSHOT, snapshot);
+	json_object_set_new(note, "name", json_string(name));
+	note_supersede(&cluster, note, SNAPSHOT_SERIAL);
+	return change_snapshot(&cluster, note) || report(ctx, snapshot, "renamed");
+}
+
+static int run_here(const struct context *ctx, const char *verb)
+{
+	const json_t *snapshot = reach_one(ctx);
+
+	if (!snapshot)
+		return EXIT_REFUSED;
+	if (!ready_on(cluster.all, snapshot))
+		return refuse_with(EREMOTE, "this machine does not have %s@%s. Run this on %s",
+				   ctx->args[0], ctx->args[1],
+				   join(json_object_get(kept(describe(snapshot)), "machines"),
+					" or "));
+	if (machine_run(&cluster, cluster.all, WORDS("copy", verb, json_text(snapshot, "name"))))
+		return EXIT_REFUSED;
+	return ctx->json ? print_json(json_incref(cluster.all->result)) : 0;
+}
+
+int snapshot_open(struct context *ctx)
+{
+	int status = run_here(ctx, "open");
+
+	if (!status && !ctx->json)
+		puts(json_text(cluster.all->result, "device"));
+	return status;
+}
+
+int snapshot_close(struct context *ctx)
+{
+	return run_here(ctx, "close");
+}
+
+/* @old may be NULL. */
+static int diff_on(const struct context *ctx, struct machine *machine, const json_t *old,
+		   const json_t *new)
+{
+	const char *from = old ? json_text(old, "name") : NULL, *to = json_text(new, "name");
+	struct ranges changes = { 0 };
+	const json_t *ranges, *range;
+	size_t i;
+
+	if (machine == cluster.all)
+		return cluster_lock(&cluster, "") || diff_here(ctx, from, to);
+	if (machine_run(&cluster, machine, WORDS("copy", "diff", from ?: to, from ? to : NULL)))
+		return EXIT_REFUSED;
+	ranges = json_object_get(machine->result, "ranges");
+	if (!ranges)
+		return refuse("%s has not sent the ranges. Run the command there", machine->name);
+	json_array_foreach(ranges, i, range)
+		ranges_add(&changes, json_number(range, "start") >> 9,
+			   (json_number(range, "start") + json_number(range, "length")) >> 9,
+			   json_flag(range, "zero"));
+	print_diff(ctx, new, !old, &changes);
+	free(changes.all);
+	return 0;
+}
+
+int snapshot_diff(struct context *ctx)
+{
+	const json_t *new = reach_one(ctx), *old = ctx->nargs > 2 ? new : NULL;
+	struct machine *m;
+
+	if (old)
+		new = find_snapshot(&cluster, ctx->args[0], ctx->args[2]);
+	if (!new)
+		return EXIT_REFUSED;
+	for (m = cluster.all; m < cluster_end(&cluster); m++)
+		if (ready_on(m, old) && ready_on(m, new) &&
+		    json_is(old, "uuid", json_text(new, "uuid")))
+			return diff_on(ctx, m, old, new);
+	if (old)
+		warn("warning: no machine can compare the snapshots, so all is listed as changed");
+	for (m = cluster.all; !ready_on(m, new); m++)
+		;
+	return diff_on(ctx, m, NULL, new);
+}
