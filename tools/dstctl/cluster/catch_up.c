@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Applies notes (remote/notes.c) to the pools that can be reached. A copy or snapshot is deleted only
- * if a note says so, never just because other machines lack it.
+ * Applies notes (remote/notes.c) to the pools that can be reached. A copy or snapshot is deleted
+ * only if a note says so, never just because other machines lack it.
  */
 #include <string.h>
 #include <sys/param.h>

@@ -75,7 +75,7 @@ static bool is_other_node(const struct found *found, const struct dstb_super *ow
 }
 
 /* Returns true if the record calls the disk in sync, and the disk is no older image of its node. */
-static bool is_current_label(const struct dstb_label *label, const struct dstb_record *record, u32 i)
+static bool is_up_to_date(const struct dstb_label *label, const struct dstb_record *record, u32 i)
 {
 	return i < record->nr && dstb_record_in_sync(record, i) &&
 	       dstb_record_relate(&label->record, record) == DSTB_ANCESTOR &&
@@ -97,7 +97,7 @@ static bool others_cover(const struct scan *scan, const struct dstb_super *own,
 		return false;
 	for (found = scan->found; found < scan->found + scan->nr; found++) {
 		i = dstb_record_find(record, found->super->label.id);
-		if (is_other_node(found, own) && is_current_label(&found->super->label, record, i))
+		if (is_other_node(found, own) && is_up_to_date(&found->super->label, record, i))
 			others[i] = true;
 	}
 	covered = disk_read_map(latest->path, latest->super, &map) >= 0 &&
