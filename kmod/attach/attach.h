@@ -144,7 +144,7 @@ struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volum
 int dstb_attach_run(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 void dstb_attach_discard(struct dstb_attachment *att);
 struct dstb_attachment *dstb_attach_get(struct net *net, const char *name);
-struct dstb_attachment *dstb_attach_next(struct net *net, u64 serial);
+struct dstb_attachment *dstb_attach_next(struct net *net, u64 serial, const char *name);
 void dstb_attach_put(struct dstb_attachment *att);
 void dstb_attach_net_exit(struct net *net);
 

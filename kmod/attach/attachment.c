@@ -20,17 +20,19 @@ static u64 last_serial = BIT_ULL(62);
  * dstb_attach_next() - iterate over the attachments of a network namespace
  * @net:	the namespace
  * @serial:	serial number of the previous attachment or volume; 0 to begin
+ * @name:	only one with this name, or NULL
  *
  * Context: process, may sleep.
  * Return: the next attachment with a reference, or NULL.
  */
-struct dstb_attachment *dstb_attach_next(struct net *net, u64 serial)
+struct dstb_attachment *dstb_attach_next(struct net *net, u64 serial, const char *name)
 {
 	struct dstb_attachment *att;
 
 	guard(mutex)(&attachments_lock);
 	list_for_each_entry(att, &attachments, list) {
-		if (att->serial > serial && net_eq(att->client.net, net)) {
+		if (att->serial > serial && net_eq(att->client.net, net) &&
+		    (!name || !strcmp(name, att->client.name))) {
 			kref_get(&att->kref);
 			return att;
 		}
@@ -224,7 +226,7 @@ void dstb_attach_net_exit(struct net *net)
 {
 	struct dstb_attachment *att;
 
-	while ((att = dstb_attach_next(net, 0))) {
+	while ((att = dstb_attach_next(net, 0, NULL))) {
 		dstb_attach_ask(att, DSTB_ASK_END);
 		wait_for_completion(&att->ended);
 		dstb_attach_put(att);

@@ -302,7 +302,8 @@ int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *
 	void *head;
 	int err = 0;
 
-	while (err != -EMSGSIZE && (att = dstb_attach_next(sock_net(skb->sk), ctx->object))) {
+	while (err != -EMSGSIZE &&
+	       (att = dstb_attach_next(sock_net(skb->sk), ctx->object, NULL))) {
 		if (!has_volume(att)) {
 			head = dstb_netlink_dump_begin(skb, cb, DST_CMD_VOLUME_GET);
 			err = head ? put_attachment(skb, att) : -EMSGSIZE;
@@ -485,12 +486,13 @@ int dstb_netlink_dump_attached_nodes(struct sk_buff *skb, struct netlink_callbac
 				     const struct nlattr *name)
 {
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	const char *wanted = name ? nla_data(name) : NULL;
 	struct dstb_attachment *att;
 	int err = 0;
 
-	while (!err && (att = dstb_attach_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (att = dstb_attach_next(sock_net(skb->sk), ctx->object, wanted))) {
 		dstb_netlink_dump_next(ctx, att->serial);
-		if ((!name || !nla_strcmp(name, att->client.name)) && !has_volume(att))
+		if (!has_volume(att))
 			err = put_nodes(skb, cb, att);
 		if (!err)
 			ctx->object = att->serial;

@@ -250,7 +250,7 @@ int dstb_nl_export_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	int err = 0;
 
 	cb->seq = dstb_export_generation();
-	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object, NULL))) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_EXPORT_GET);
 		err = dstb_netlink_dump_end(skb, head, !head || put_export(skb, exp));
 		if (!err)
@@ -312,16 +312,15 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	const struct nlattr *name = genl_info_dump(cb)->attrs[DST_A_EXPORT_NAME];
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	const char *wanted = name ? nla_data(name) : NULL;
 	struct dstb_export *exp;
 	int err = 0;
 
 	cb->seq = dstb_export_generation();
-	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object, wanted))) {
 		dstb_netlink_dump_next(ctx, exp->serial);
-		if (!name || !nla_strcmp(name, exp->arb.config.name)) {
-			ctx->found = true;
-			err = dump_sessions(skb, cb, exp);
-		}
+		ctx->found = true;
+		err = dump_sessions(skb, cb, exp);
 		if (!err)
 			ctx->object = exp->serial;
 		dstb_export_put(exp);

@@ -569,12 +569,13 @@ int dstb_nl_node_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	const struct nlattr *name = genl_info_dump(cb)->attrs[DST_A_VOLUME_NAME];
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	const char *wanted = name ? nla_data(name) : NULL;
 	struct dstb_volume *vol;
 
 	cb->seq = dstb_volume_generation();
-	while ((vol = dstb_volume_next(sock_net(skb->sk), ctx->object))) {
+	while ((vol = dstb_volume_next(sock_net(skb->sk), ctx->object, wanted))) {
 		dstb_netlink_dump_next(ctx, vol->serial);
-		if ((!name || !nla_strcmp(name, vol->set.client.name)) && put_nodes(skb, cb, vol)) {
+		if (put_nodes(skb, cb, vol)) {
 			dstb_volume_put(vol);
 			return -EMSGSIZE;
 		}

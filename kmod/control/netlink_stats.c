@@ -117,6 +117,7 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	struct nlattr **attrs = genl_info_dump(cb)->attrs;
 	const struct nlattr *name = attrs[DST_A_STATS_VOLUME];
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	const char *wanted = name ? nla_data(name) : NULL;
 	struct dstb_attachment *att;
 	struct dstb_volume *vol;
 	int err = 0;
@@ -126,9 +127,9 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	if (attrs[DST_A_STATS_COUNT_MS])
 		dstb_meters_run(nla_get_u32(attrs[DST_A_STATS_COUNT_MS]));
 	cb->seq = dstb_volume_generation();
-	while (!err && (vol = dstb_volume_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (vol = dstb_volume_next(sock_net(skb->sk), ctx->object, wanted))) {
 		dstb_netlink_dump_next(ctx, vol->serial);
-		if ((!name || !nla_strcmp(name, vol->set.client.name)) && dstb_netlink_hold(vol)) {
+		if (dstb_netlink_hold(vol)) {
 			ctx->found = true;
 			err = put_parts(skb, cb, vol, reading);
 			dstb_netlink_release(vol);
@@ -137,9 +138,9 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 			ctx->object = vol->serial;
 		dstb_volume_put(vol);
 	}
-	while (!err && (att = dstb_attach_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (att = dstb_attach_next(sock_net(skb->sk), ctx->object, wanted))) {
 		dstb_netlink_dump_next(ctx, att->serial);
-		if (!att->super && (!name || !nla_strcmp(name, att->client.name)))
+		if (!att->super)
 			err = put_raw_parts(skb, cb, att, reading);
 		if (!err)
 			ctx->object = att->serial;

@@ -735,7 +735,7 @@ int dstb_nl_volume_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	int err = 0;
 
 	cb->seq = dstb_volume_generation();
-	while (!err && (vol = dstb_volume_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (vol = dstb_volume_next(sock_net(skb->sk), ctx->object, NULL))) {
 		err = dump_volume(skb, cb, vol);
 		if (!err)
 			ctx->object = vol->serial;

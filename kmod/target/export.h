@@ -28,7 +28,7 @@ void dstb_export_publish(struct dstb_export *exp);
 void dstb_export_cancel(struct dstb_export *exp);
 int dstb_export_remove(struct net *net, const char *name, struct dstb_errmsg *errmsg);
 struct dstb_export *dstb_export_get(struct net *net, const char *name);
-struct dstb_export *dstb_export_next(struct net *net, u64 serial);
+struct dstb_export *dstb_export_next(struct net *net, u64 serial, const char *name);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 

@@ -145,17 +145,19 @@ struct dstb_export *dstb_export_get(struct net *net, const char *name)
  * dstb_export_next() - iterate over the exports of a network namespace
  * @net:	the namespace
  * @serial:	serial number of the previous export, which may be gone; 0 to begin
+ * @name:	only one with this name, or NULL
  *
  * Context: process, may sleep.
  * Return: the next export with a reference, or NULL.
  */
-struct dstb_export *dstb_export_next(struct net *net, u64 serial)
+struct dstb_export *dstb_export_next(struct net *net, u64 serial, const char *name)
 {
 	struct dstb_export *exp;
 
 	guard(mutex)(&dstb_target_lock);
 	list_for_each_entry(exp, &dstb_exports, list) {
-		if (exp->serial > serial && exp->added && net_eq(exp->net, net)) {
+		if (exp->serial > serial && exp->added && net_eq(exp->net, net) &&
+		    (!name || !strcmp(name, exp->arb.config.name))) {
 			kref_get(&exp->kref);
 			return exp;
 		}

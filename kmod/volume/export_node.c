@@ -45,7 +45,7 @@ static struct dstb_volume *find_volume(struct net *net, dev_t dev)
 	struct dstb_volume *vol;
 	u64 serial = 0;
 
-	while ((vol = dstb_volume_next(net, serial))) {
+	while ((vol = dstb_volume_next(net, serial, NULL))) {
 		if (percpu_ref_tryget_live(&vol->users)) {
 			if (find_node(vol, dev))
 				break;

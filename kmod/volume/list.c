@@ -152,17 +152,19 @@ struct net *dstb_volume_get_net(struct net *net, const char *name)
  * dstb_volume_next() - iterate over the volumes of a network namespace
  * @net:	the namespace
  * @serial:	serial number of the previous volume, which may be gone; 0 to begin
+ * @name:	only one with this name, or NULL
  *
  * Context: process, may sleep.
  * Return: the next volume with a reference, or NULL.
  */
-struct dstb_volume *dstb_volume_next(struct net *net, u64 serial)
+struct dstb_volume *dstb_volume_next(struct net *net, u64 serial, const char *name)
 {
 	struct dstb_volume *vol;
 
 	guard(mutex)(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list) {
-		if (vol->serial > serial && vol->path.added && net_eq(vol->set.client.net, net)) {
+		if (vol->serial > serial && vol->path.added && net_eq(vol->set.client.net, net) &&
+		    (!name || !strcmp(name, vol->set.client.name))) {
 			kref_get(&vol->kref);
 			return vol;
 		}

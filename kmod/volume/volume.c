@@ -730,7 +730,7 @@ void dstb_volume_net_exit(struct net *net)
 {
 	struct dstb_volume *vol;
 
-	while ((vol = dstb_volume_next(net, 0))) {
+	while ((vol = dstb_volume_next(net, 0, NULL))) {
 		if (!dstb_volume_end(vol, DSTB_STOP_FORCE))
 			wait_for_completion_state(&vol->stopped, TASK_IDLE);
 		dstb_volume_put(vol);

@@ -453,7 +453,7 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 /* list.c */
 struct dstb_volume *dstb_volume_get(struct net *net, const char *name);
 struct net *dstb_volume_get_net(struct net *net, const char *name);
-struct dstb_volume *dstb_volume_next(struct net *net, u64 serial);
+struct dstb_volume *dstb_volume_next(struct net *net, u64 serial, const char *name);
 u32 dstb_volume_generation(void);
 void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol));
