@@ -121,12 +121,16 @@ static void read_super(struct dstb_watched *w)
 {
 	struct dstb_super *super = kvmalloc(sizeof(*super), GFP_KERNEL);
 	char text[sizeof(struct dstb_newer_text) + 4] = "it has no valid superblock";
+	enum dstb_disk_state state = DSTB_DISK_VALID;
 	struct dstb_errmsg network = {};
 	struct dstb_newer_text newer;
-	enum dstb_disk_state state;
+	int err = super ? -EAGAIN : -ENOMEM;
 	const char *why;
-	int err = super ? dstb_super_read(w->ep, super, &state, &why) : -ENOMEM;
 
+	if (super && w->super)
+		err = dstb_super_refresh(w->ep, w->super, super);
+	if (err == -EAGAIN)
+		err = dstb_super_read(w->ep, super, &state, &why);
 	w->read_time = jiffies;
 	WRITE_ONCE(w->answered, jiffies);
 	WRITE_ONCE(w->newer, !err && state == DSTB_DISK_NEWER);

@@ -420,6 +420,8 @@ void dstb_store_init(struct dstb_node *node);
 /* super.c */
 int dstb_super_read(struct dstb_endpoint *ep, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why);
+int dstb_super_refresh(struct dstb_endpoint *ep, const struct dstb_super *last,
+		       struct dstb_super *super);
 struct dstb_meta_io dstb_super_encode(struct dstb_node *node, u32 side);
 void dstb_super_write(struct dstb_meta_io *mio);
 blk_status_t dstb_super_promise(struct dstb_node *node);

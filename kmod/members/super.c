@@ -95,6 +95,42 @@ int dstb_super_read(struct dstb_endpoint *ep, struct dstb_super *super, enum dst
 	return read_super(ep, (struct dstb_meta_io) { .always = true }, super, state, why);
 }
 
+/**
+ * dstb_super_refresh() - read the superblock of a node again, with less I/O than dstb_super_read()
+ * @ep:		the disk, open
+ * @last:	the superblock that it had
+ * @super:	gets the present one
+ *
+ * Reads only the blocks that @last took, because a standby does this all the time.
+ *
+ * Context: process, may sleep.
+ * Return: 0; -ENOLINK without a session; or -EAGAIN if it takes dstb_super_read() to tell.
+ */
+int dstb_super_refresh(struct dstb_endpoint *ep, const struct dstb_super *last,
+		       struct dstb_super *super)
+{
+	void *area __free(kvfree) = kvzalloc(AREA_BYTES, GFP_KERNEL);
+	u32 bytes = round_up(dstb_super_bytes(last), BLOCK), copy;
+	const struct dst_disk_super *disk;
+	const char *why;
+
+	for (copy = 0; area && copy < DST_DISK_COPIES; copy++) {
+		struct dstb_meta_io mio = {
+			.op = REQ_OP_READ, .always = true, .sector = copy * DST_DISK_SUPER_SECTORS,
+			.nr_sectors = bytes >> SECTOR_SHIFT,
+			.buf = area + (copy * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT),
+		};
+
+		dstb_meta_io_at(ep, &mio, 1);
+		if (mio.status == BLK_STS_TRANSPORT)
+			return -ENOLINK;
+		disk = mio.buf;
+		if (mio.status || le32_to_cpu(disk->bytes) > bytes)
+			return -EAGAIN;
+	}
+	return area && dstb_disk_pick(area, super, &why) == DSTB_DISK_VALID ? 0 : -EAGAIN;
+}
+
 /* ---- writing ---- */
 
 /**
