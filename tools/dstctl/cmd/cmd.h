@@ -117,7 +117,7 @@ void relocate_hosts(const json_t *volumes);
 bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number, const char *path);
 
 /* own_nodes.c */
-json_t *own_exports(const struct context *ctx, const char *volume, bool original);
+bool is_original_node(const json_t *export, const char *volume);
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
 		    size_t *found);
 int check_not_exported(const struct context *ctx, const char *node);

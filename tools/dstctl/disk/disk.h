@@ -155,7 +155,7 @@ int check_answers(const char *path);
  * @readable:	it can be read
  * @is_node:	@super is valid
  * @is_newer:	it has the head of a disk that needs a later release
- * @holdings:	from its map, which dst-serve does not tell
+ * @holdings:	from its map, unless that is large, or on a dst-serve
  * @super:	its superblock
  */
 struct disk_start {

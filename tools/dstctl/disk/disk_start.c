@@ -9,6 +9,7 @@
 #include "disk/disk.h"
 
 #define LOCK_FILE	"/run/dstctl.lock"
+#define SMALL_MAP	(128 << 10)	/* bytes; no more of a map is read for each status */
 
 /*
  * A process that reads a hung device can't be killed, but one that waits for a lock can. So each
@@ -33,6 +34,11 @@ void disk_start_set_state(struct disk_start *disk_start, enum dstb_disk_state st
 	disk_start->is_newer = state == DSTB_DISK_NEWER;
 }
 
+static bool has_small_map(const struct dstb_super *super)
+{
+	return (uint64_t)dstb_geometry_granules(&super->geo) * DSTB_MAP_GRANULE <= SMALL_MAP;
+}
+
 static bool read_super(const char *path, void *reply)
 {
 	struct disk_start *disk_start = reply;
@@ -40,7 +46,7 @@ static bool read_super(const char *path, void *reply)
 	wait_for_turn(path);
 	disk_start_set_state(disk_start, disk_read_super(path, &disk_start->super));
 	disk_start->readable = disk_start->is_node || disk_is_readable(path);
-	if (disk_start->is_node &&
+	if (disk_start->is_node && has_small_map(&disk_start->super) &&
 	    !dstb_record_is_witness(&disk_start->super.label.record, disk_start->super.index))
 		disk_start->holdings = disk_read_holdings(path, &disk_start->super);
 	return true;

@@ -19,11 +19,13 @@
  * struct saved - a policy, export or volume of the configuration
  * @name:	its name
  * @json:	its settings
+ * @spare_exports: for a volume: the exports that are no saved node of any volume, or NULL
  * @why:	why it could not be started; to be freed
  */
 struct saved {
 	const char *name;
 	const json_t *json;
+	const json_t *spare_exports;
 	char *why;
 };
 

@@ -51,6 +51,7 @@ struct item {
  * @nr:		number of objects
  * @items:	the policies, then the exports, then the volumes
  * @inventory:	the disks of this machine
+ * @spare_exports: see struct saved
  * @stale:	a volume needs an update of @inventory
  * @progress:	this round has started a volume
  * @status:	exit status for errors that belong to no object
@@ -61,6 +62,7 @@ struct plan {
 	size_t nr;
 	struct item *items;
 	struct inventory inventory;
+	json_t *spare_exports;
 	bool stale;
 	bool progress;
 	int status;
@@ -188,7 +190,10 @@ static int run_job(void *arg)
 {
 	const struct job *job = arg;
 	struct context ctx = *job->plan->ctx;
-	struct saved volume = { .name = job->volume->name, .json = job->volume->json };
+	struct saved volume = {
+		.name = job->volume->name, .json = job->volume->json,
+		.spare_exports = job->plan->spare_exports,
+	};
 
 	ctx.dst = dst_handle__new();
 	if (!ctx.dst)
@@ -329,8 +334,28 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, enu
 	return 0;
 }
 
+/*
+ * Returns the exports that may have become nodes after the save. Each attached volume reads them,
+ * so those with a known volume are left out.
+ */
+static json_t *find_spare_exports(const json_t *all)
+{
+	json_t *places = kept(json_object()), *spare = kept(json_array()), *export;
+	const json_t *volume, *node;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(all, "volumes"), i, volume)
+		for_each_node(volume, k, node)
+			json_object_set(places, json_text(node, "where"), json_true());
+	json_array_foreach(json_object_get(all, "exports"), i, export)
+		if (!json_flag(places, textf("export:%s", json_text(export, "name"))))
+			json_array_append(spare, export);
+	return spare;
+}
+
 static int make_plan(struct plan *plan, const json_t *all)
 {
+	plan->spare_exports = find_spare_exports(all);
 	if (plan_array(plan, all, "policies", POLICY) || plan_array(plan, all, "exports", EXPORT) ||
 	    plan_array(plan, all, "volumes", VOLUME))
 		return EXIT_REFUSED;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cmd/config/config.h"
+#include "pool/pool.h"
 
 /* Keeps the library's error message. */
 static int failed(const struct context *ctx, struct saved *item)
@@ -381,17 +382,20 @@ static int attach(const struct context *ctx, struct saved *item, const struct ds
 	DST_OPTS(dst_volume_attach_opts, how, .unattended = true);
 	const json_t *nodes = json_object_get(item->json, "nodes");
 	struct dst_volume_spec *spec;
-	json_t *own, *where;
+	const json_t *export;
+	const char *where;
 	size_t i;
 	int err;
 
 	if (dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec))
 		return failed(ctx, item);
-	own = own_exports(ctx, item->name, true);
-	json_array_foreach(own, i, where)
-		if (!json_find(nodes, "where", json_string_value(where)))
-			dst_volume_spec__add_node(spec, json_string_value(where), NULL);
-	json_decref(own);
+	json_array_foreach(item->spare_exports, i, export) {
+		where = textf("export:%s", json_text(export, "name"));
+		if ((!is_pool_device(json_text(export, "device")) ||
+		     is_pool_address(where, json_text(item->json, "uuid"))) &&
+		    is_original_node(export, item->name))
+			dst_volume_spec__add_node(spec, where, NULL);
+	}
 	for (i = 0; i < json_array_size(nodes); i++) {
 		DST_OPTS(dst_node_opts, saved,
 			 .trusted = !json_flag(json_array_get(nodes, i), "witness"));

@@ -11,7 +11,6 @@
 
 struct search {
 	const char *volume;
-	bool original;
 	json_t *found;
 };
 
@@ -34,40 +33,40 @@ static bool read_identity(const char *path, void *arg)
 	return valid;
 }
 
+static bool has_node_of(const char *device, const char *volume, struct identity *disk)
+{
+	return !disk_is_opaque(device) &&
+	       probe_with_timeout(device, read_identity, disk, sizeof(*disk)) &&
+	       !strcmp(disk->volume, volume);
+}
+
+/* Returns true if a saved export is a node of @volume, and not a snapshot of one. */
+bool is_original_node(const json_t *export, const char *volume)
+{
+	struct identity disk = { "", "" };
+
+	return !json_flag(export, "read_only") &&
+	       has_node_of(json_text(export, "device"), volume, &disk) &&
+	       json_is(export, "name", disk.export);
+}
+
 static int add_if_node(const struct dst_export_info *info, void *arg)
 {
 	struct search *search = arg;
 	struct identity disk = { "", "" };
 
-	if (!info->read_only && !disk_is_opaque(info->device) &&
-	    probe_with_timeout(info->device, read_identity, &disk, sizeof(disk)) &&
-	    !strcmp(disk.volume, search->volume) &&
-	    (!search->original || !strcmp(disk.export, info->name)))
+	if (!info->read_only && has_node_of(info->device, search->volume, &disk))
 		json_array_append_new(search->found, json_sprintf("export:%s", info->name));
 	return 0;
-}
-
-/*
- * Returns the exports of this machine that are nodes of @volume, as an array of "export:NAME". With
- * @original, the name of each must be the one in its superblock, which excludes exported snapshots.
- * Returns NULL after an error of the library.
- */
-json_t *own_exports(const struct context *ctx, const char *volume, bool original)
-{
-	struct search search = { volume, original, json_array() };
-
-	if (!dst_export__for_each(ctx->dst, NULL, add_if_node, &search))
-		return search.found;
-	json_decref(search.found);
-	return NULL;
 }
 
 /* Adds the exports of this machine that are nodes of @volume, and counts them in @found. */
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
 		    size_t *found)
 {
-	json_t *exports = own_exports(ctx, volume, false), *where;
-	int err = exports ? 0 : -1;
+	json_t *exports = json_array(), *where;
+	int err = dst_export__for_each(ctx->dst, NULL, add_if_node,
+				       &(struct search){ volume, exports });
 	size_t i;
 
 	*found = json_array_size(exports);

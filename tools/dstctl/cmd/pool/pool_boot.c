@@ -48,6 +48,25 @@ static int activate_copy(const struct pool *pool, const json_t *copy)
 	       lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, json_text(copy, "name"))));
 }
 
+/* Each run of LVM reads the list of all LVs. After a failure, activate_copy() tries each. */
+static void activate_at_once(const struct pool *pool)
+{
+	json_t *command = WORDS("lvchange", "-ay"), *copies = kept(json_array()), *copy;
+	size_t i;
+
+	json_array_foreach(pool->copies, i, copy) {
+		if (!json_is(copy, "owner", HOST_OWNER) || may_have_holes(copy) ||
+		    json_flag(copy, "active"))
+			continue;
+		json_array_extend(command, WORDS(pool_lv(pool, json_text(copy, "name"))));
+		json_array_append(copies, copy);
+	}
+	if (json_array_size(copies) < 2 || lvm(pool, command))
+		return;
+	json_array_foreach(copies, i, copy)
+		json_object_set(copy, "active", json_true());
+}
+
 /* A copy in the state "new" starts no volume. The operator must repeat the command that made it. */
 static int restore_copy(const struct pool *pool, const json_t *copy, json_t *config)
 {
@@ -122,6 +141,7 @@ int restore_pool(json_t *config)
 	/* If this fails, the copies still start, but zeroes must be written to them in full. */
 	status |= pool_require_zeroing(&pool);
 	status |= prepare_metadata(&pool);
+	activate_at_once(&pool);
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;
