@@ -1,0 +1,407 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Checks the rules of tools/dstctl/rules on random clusters. "selftests/lint units" runs this.
+ * usage: cluster_rules [SEED]    with a seed, only that cluster
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "rules/rules.h"
+
+#define MUST(claim)	must(claim, #claim, __LINE__)
+#define SEEDS		3000
+#define GIB		((uint64_t)1024 * 1024 * 1024)
+#define DELAY_MS	600000
+#define MAX_VOLUMES	64
+
+static struct cluster_view view;
+static struct volume_view volumes[MAX_VOLUMES];
+static unsigned int seed;
+/* How often the interesting cases came up. A generator that never reaches them tests nothing. */
+static unsigned int placed, refused, healed, waits[WAIT_LAST_COPY + 1], steps[STEP_FORGET + 1];
+
+static void must(bool holds, const char *claim, int line)
+{
+	if (holds)
+		return;
+	printf("seed %u, line %d: not true: %s\n", seed, line, claim);
+	exit(1);
+}
+
+static int below(int limit)
+{
+	return (int)(random() % limit);
+}
+
+static bool one_in(int n)
+{
+	return !below(n);
+}
+
+static void equal_machines(int nr)
+{
+	view = (struct cluster_view){ .nr = nr, .heals = true, .heal_after_ms = DELAY_MS };
+	while (nr--)
+		view.machines[nr] = (struct machine_view){
+			.name = "m", .zone = "", .limit = 1000 * GIB, .block_size = 512,
+		};
+}
+
+static void random_machines(void)
+{
+	static const char *const zones[] = { "north", "south", "east", "" };
+	int nr_zones = below(5);
+	struct machine_view *m;
+
+	equal_machines(3 + below(10));
+	for (m = view.machines; m < view.machines + view.nr; m++) {
+		m->zone = nr_zones ? zones[below(nr_zones)] : "";
+		m->state = one_in(5) ? 1 + below(3) : MACHINE_WELL;
+		m->maintenance = one_in(15);
+		m->evacuated = one_in(20);
+		m->second_site = one_in(20);
+		m->healed_away = m->state == MACHINE_AWAY && one_in(3);
+		m->is_old = one_in(10);
+		m->limit = (uint64_t)(10 + below(200)) * GIB;
+		m->demand = m->limit / 10 * (uint64_t)below(11);
+		m->block_size = one_in(10) ? 4096 : 512;
+	}
+}
+
+static bool takes_nodes(const struct machine_view *m, uint64_t bytes)
+{
+	return m->state == MACHINE_WELL && !m->maintenance && !m->evacuated && !m->second_site &&
+	       m->demand + bytes <= m->limit;
+}
+
+static bool same_zone(int a, int b)
+{
+	return *view.machines[a].zone && !strcmp(view.machines[a].zone, view.machines[b].zone);
+}
+
+/* Counts the zones, and each machine without one, as if all machines were back. */
+static int count_zones(void)
+{
+	int zones = 0, i, k;
+	bool is_new;
+
+	for (i = 0; i < view.nr; i++) {
+		struct cluster_view one = { .nr = 1, .machines = { view.machines[i] } };
+
+		for (is_new = count_hosts(&one), k = 0; is_new && k < i; k++) {
+			one.machines[0] = view.machines[k];
+			is_new = !same_zone(i, k) || !count_hosts(&one);
+		}
+		zones += is_new;
+	}
+	return zones;
+}
+
+static void check_placement(void)
+{
+	static struct cluster_view before;
+	struct placement p = {
+		.copies = 1 + below(4), .witnesses = below(2), .witness_bytes = GIB,
+		.copy_bytes = (uint64_t)(1 + below(60)) * GIB,
+	};
+	int fitting = 0, zones, i, k;
+
+	random_machines();
+	before = view;
+	zones = count_zones();
+	for (i = 0; i < view.nr; i++)
+		fitting += takes_nodes(&view.machines[i], p.copy_bytes);
+	if (!place_volume(&view, &p)) {
+		MUST(zones < count_hosts(&view) || fitting < p.copies + p.witnesses);
+		for (i = 0; i < view.nr; i++)
+			MUST(lack_of(&view, &p.wish, i));
+		refused++;
+		return;
+	}
+	placed++;
+	MUST(p.nr == p.copies + p.witnesses);
+	for (i = 0; i < p.nr; i++) {
+		MUST(takes_nodes(&before.machines[p.machines[i]],
+				 i < p.copies ? p.copy_bytes : p.witness_bytes));
+		for (k = 0; k < i; k++) {
+			MUST(p.machines[i] != p.machines[k]);
+			MUST(i >= p.copies || zones < p.copies ||
+			     !same_zone(p.machines[i], p.machines[k]));
+		}
+	}
+}
+
+static void add_volume(struct volume_view *v)
+{
+	struct placement p = {
+		.copies = 2, .witnesses = 1, .copy_bytes = 10 * GIB, .witness_bytes = GIB / 16,
+	};
+	int i;
+
+	MUST(place_volume(&view, &p));
+	*v = (struct volume_view){
+		.primary = p.machines[0], .heals = true, .can_rebuild = true, .can_switch = true,
+		.copy_bytes = p.copy_bytes, .witness_bytes = p.witness_bytes, .nr = 3,
+	};
+	for (i = 0; i < 3; i++)
+		v->nodes[i] = (struct node_view){
+			.machine = p.machines[i], .role = i < 2 ? ROLE_COPY : ROLE_WITNESS,
+		};
+}
+
+static int spread_of_copies(int nr_volumes)
+{
+	int copies[MAX_MACHINES] = { 0 }, least = nr_volumes, most = 0, i;
+
+	for (i = 0; i < 2 * nr_volumes; i++)
+		copies[volumes[i / 2].nodes[i % 2].machine]++;
+	for (i = 0; i < view.nr; i++) {
+		least = copies[i] < least ? copies[i] : least;
+		most = copies[i] > most ? copies[i] : most;
+	}
+	return most - least;
+}
+
+/* Equal pools fill evenly. After a loss, no survivor sends or gets more than twice its share. */
+static void check_evenness(void)
+{
+	int sends[MAX_MACHINES] = { 0 }, lost = 0, dead, share, i, k;
+	struct decision d;
+
+	equal_machines(4 + below(6));
+	for (i = 0; i < MAX_VOLUMES; i++) {
+		add_volume(&volumes[i]);
+		MUST(spread_of_copies(i + 1) <= 2);
+	}
+	dead = below(view.nr);
+	view.machines[dead].state = MACHINE_AWAY;
+	for (i = 0; i < MAX_VOLUMES; i++) {
+		for (k = 0; k < 2; k++) {
+			if (volumes[i].nodes[k].machine != dead)
+				continue;
+			volumes[i].primary = volumes[i].nodes[!k].machine;
+			volumes[i].nodes[k].condition = NODE_LOST;
+			volumes[i].nodes[k].lost_ms = DELAY_MS;
+			d = plan_healing(&view, &volumes[i]);
+			MUST(d.node == k && !d.wait);
+			begin_move(&view, &volumes[i], &d);
+			sends[volumes[i].primary]++;
+			lost++;
+		}
+	}
+	share = (lost + view.nr - 2) / (view.nr - 1);
+	for (i = 0; i < view.nr; i++)
+		MUST(sends[i] <= 2 * share && (int)view.machines[i].rebuilds <= 2 * share);
+}
+
+/* A new machine gets its share, and a second rebalance finds nothing to do. */
+static void check_balance(void)
+{
+	int nr = 8 + below(MAX_VOLUMES - 7), moves = 0, to, i;
+	struct decision d;
+
+	equal_machines(4 + below(6));
+	view.nr--;
+	for (i = 0; i < nr; i++)
+		add_volume(&volumes[i]);
+	view.nr++;
+	while ((i = plan_balance(&view, volumes, nr, &d)) != NO_INDEX) {
+		MUST(volumes[i].nodes[d.node].machine != volumes[i].primary);
+		MUST(d.to != volumes[i].nodes[0].machine && d.to != volumes[i].nodes[1].machine &&
+		     d.to != volumes[i].nodes[2].machine);
+		begin_move(&view, &volumes[i], &d);
+		volumes[i].nodes[d.node].machine = d.to;
+		volumes[i].move.phase = MOVE_NONE;
+		MUST(++moves <= 2 * nr / view.nr + 2);
+	}
+	MUST(spread_of_copies(nr) <= 2);
+	for (i = 0, moves = 0; i < nr; i++) {
+		to = better_primary(&view, &volumes[i]);
+		if (to == NO_INDEX)
+			continue;
+		MUST(to == volumes[i].nodes[0].machine || to == volumes[i].nodes[1].machine);
+		view.machines[volumes[i].primary].primaries--;
+		view.machines[to].primaries++;
+		volumes[i].primary = to;
+		MUST(++moves <= nr);
+		i = -1;
+	}
+}
+
+static void random_volume(struct volume_view *v, int nr)
+{
+	int i;
+
+	*v = (struct volume_view){
+		.activity = one_in(6) ? 1 + below(3) : VOLUME_IDLE, .heals = !one_in(15),
+		.can_rebuild = !one_in(15), .moving = one_in(8), .has_services = one_in(3),
+		.copy_bytes = (uint64_t)(1 + below(40)) * GIB, .witness_bytes = GIB,
+		.block_size = 512, .nr = nr,
+	};
+	for (i = 0; i < view.nr; i++)
+		v->marks[i] = (one_in(3) ? MARK_SERVICES : 0) | (one_in(12) ? MARK_TAKEN : 0);
+	for (i = 0; i < nr; i++)
+		v->nodes[i] = (struct node_view){
+			.machine = i, .role = one_in(8) ? below(4) : i == 2,
+			.condition = !i || !one_in(2) ? NODE_WORKS :
+				     one_in(2) ? NODE_LOST : below(4),
+			.lost_ms = DELAY_MS - 1 + (uint64_t)below(4), .leaving = one_in(30),
+			.irreplaceable = one_in(8), .no_standby = one_in(6), .relapsed = one_in(4),
+		};
+}
+
+static bool many_are_away(void)
+{
+	const struct machine_view *m;
+	int away = 0, there = 0;
+
+	for (m = view.machines; m < view.machines + view.nr; m++) {
+		if (m->second_site)
+			continue;
+		there += m->state == MACHINE_WELL || m->state == MACHINE_POOL_FAULT;
+		away += m->state == MACHINE_AWAY && !m->healed_away && !m->maintenance &&
+			!m->evacuated;
+	}
+	return away >= 2 && 2 * away > there;
+}
+
+/* These are the rules of docs/user/cluster.md. */
+static bool may_heal(const struct volume_view *v, const struct node_view *n)
+{
+	int i;
+
+	for (i = 0; i < v->nr; i++)
+		if (v->nodes[i].leaving)
+			return false;
+	return view.heals && v->heals && v->activity == VOLUME_IDLE && !many_are_away() &&
+	       !view.machines[v->primary].second_site && !view.machines[n->machine].maintenance &&
+	       (n->role == ROLE_WITNESS || (n->role == ROLE_COPY && v->can_rebuild));
+}
+
+static bool may_get(const struct volume_view *v, const struct node_view *n, int to)
+{
+	const struct machine_view *m = &view.machines[to];
+
+	if (to < v->nr || v->marks[to] & MARK_TAKEN)
+		return false;
+	if (n->role == ROLE_WITNESS)
+		return takes_nodes(m, v->witness_bytes);
+	return takes_nodes(m, v->copy_bytes) && m->block_size <= v->block_size &&
+	       !(m->is_old && v->has_services && !(v->marks[to] & MARK_SERVICES));
+}
+
+static bool is_due(const struct node_view *n)
+{
+	return n->condition == NODE_LOST && n->lost_ms >= DELAY_MS;
+}
+
+static void check_healing(void)
+{
+	struct volume_view *v = volumes;
+	const struct node_view *n;
+	struct decision d;
+	int to;
+
+	random_machines();
+	view.heals = !one_in(15);
+	random_volume(v, 3);
+	d = plan_healing(&view, v);
+	if (d.node == NO_INDEX || d.wait) {
+		waits[d.wait]++;
+		for (n = v->nodes; n < v->nodes + v->nr; n++) {
+			MUST(n->condition < NODE_LOST || d.wait);
+			for (to = 0; to < view.nr; to++)
+				MUST(!is_due(n) || !may_heal(v, n) || !may_get(v, n, to));
+		}
+		return;
+	}
+	healed++;
+	n = &v->nodes[d.node];
+	MUST(may_heal(v, n) && may_get(v, n, d.to));
+	if (d.cause == CAUSE_LOST)
+		MUST(is_due(n));
+	else
+		MUST(n->no_standby && (n->role == ROLE_WITNESS || v->marks[d.to] & MARK_SERVICES));
+}
+
+static void check_steps(void)
+{
+	struct volume_view *v = volumes;
+	const struct node_view *old = &v->nodes[1], *new = &v->nodes[3];
+	struct move_view *move = &v->move;
+	enum move_step step;
+	enum wait wait;
+
+	equal_machines(5);
+	random_volume(v, 3 + !one_in(4));
+	*move = (struct move_view){
+		.phase = v->nr > 3 && !one_in(4) ? MOVE_BEGUN : 1 + below(3), .cause = below(3),
+		.node = one_in(6) ? NO_INDEX : 1, .to = 3, .successor = v->nr > 3 ? 3 : NO_INDEX,
+		.has_slot = !one_in(4),
+	};
+	step = next_step(&view, v, &wait);
+	steps[step]++;
+	waits[wait]++;
+	MUST((step == STEP_WAIT) == (wait != WAIT_NONE));
+	MUST(v->activity != VOLUME_DOWN || step == STEP_WAIT || step == STEP_FORGET);
+	if (step == STEP_ADD)
+		MUST(move->phase == MOVE_PLANNED && v->nr == 3 && move->node == 1 &&
+		     (move->has_slot || old->role == ROLE_WITNESS) &&
+		     (move->cause != CAUSE_LOST ||
+		      (old->condition == NODE_LOST && may_heal(v, old))));
+	if (step == STEP_REMOVE)
+		MUST(new->condition == NODE_WORKS && !v->moving && !old->irreplaceable &&
+		     move->phase == MOVE_BEGUN &&
+		     (move->cause != CAUSE_LOST || old->condition != NODE_WORKS));
+	if (step == STEP_DROP)
+		MUST(move->node == 1 && !old->leaving && !new->irreplaceable);
+	if (step == STEP_FINISH)
+		MUST(move->node == NO_INDEX && new->condition == NODE_WORKS);
+	if (v->nr > 3 && move->node == 1 && move->phase == MOVE_BEGUN && !v->activity &&
+	    move->cause == CAUSE_LOST && old->condition == NODE_SYNCING && !old->relapsed &&
+	    new->condition == NODE_SYNCING && !new->irreplaceable && !new->leaving && !old->leaving)
+		MUST(step == STEP_DROP);
+}
+
+static void check_votes(void)
+{
+	int holders, may_fail, voters;
+
+	for (holders = 1; holders <= 16; holders++) {
+		for (may_fail = 0; may_fail < holders; may_fail++) {
+			voters = holders + witnesses_for(holders, may_fail);
+			MUST(2 * (voters - may_fail) > voters);
+			MUST(voters == holders || 2 * (voters - 1 - may_fail) <= voters - 1);
+		}
+	}
+}
+
+int main(int argc, char **argv)
+{
+	unsigned int last = argc > 1 ? (unsigned int)atoi(argv[1]) : SEEDS;
+	int i;
+
+	check_votes();
+	for (seed = argc > 1 ? last : 1; seed <= last; seed++) {
+		srandom(seed);
+		check_placement();
+		for (i = 0; i < 5; i++) {
+			check_healing();
+			check_steps();
+		}
+		if (seed % 20 == 0) {
+			check_evenness();
+			check_balance();
+		}
+	}
+	if (argc > 1)
+		return 0;
+	MUST(placed > SEEDS / 10 && refused > SEEDS / 10 && healed > SEEDS / 10);
+	for (i = 0; i <= WAIT_LAST_COPY; i++)
+		MUST(waits[i]);
+	for (i = 0; i <= STEP_FORGET; i++)
+		MUST(steps[i]);
+	printf("cluster rules: %u clusters\n", SEEDS);
+	return 0;
+}

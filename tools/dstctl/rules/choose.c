@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Chooses the machine for a node: of a new volume or a clone, or in place of another node.
+ */
+#include <string.h>
+
+#include "rules/rules.h"
+
+/* A clone leaves a machine with its snapshot only for one that has so many copies less. */
+#define SNAPSHOT_WORTH	3
+
+uint64_t room_on(const struct machine_view *machine)
+{
+	return machine->limit > machine->demand ? machine->limit - machine->demand : 0;
+}
+
+/* Returns the share of its pool that a machine has promised after so many more bytes. */
+double fill_with(const struct machine_view *machine, double bytes)
+{
+	return ((double)machine->demand + bytes) / (double)(machine->limit ?: 1);
+}
+
+/* A machine without a zone is a zone of its own. */
+static bool share_zone(const struct cluster_view *view, int a, int b)
+{
+	const char *zone = view->machines[a].zone;
+
+	return a == b || (*zone && !strcmp(zone, view->machines[b].zone));
+}
+
+/* Returns the copies in the zone of a machine. For a witness, other witnesses count too. */
+uint32_t count_in_zone(const struct cluster_view *view, const struct wish *wish, int machine)
+{
+	uint8_t marks = wish->witness ? MARK_COPY | MARK_WITNESS : MARK_COPY;
+	uint32_t count = 0;
+	int i;
+
+	for (i = 0; i < view->nr; i++)
+		count += wish->marks[i] & marks && share_zone(view, machine, i);
+	return count;
+}
+
+static enum lack lack_for_any(const struct machine_view *m)
+{
+	if (m->state != MACHINE_WELL)
+		return m->state == MACHINE_AWAY ? LACK_ANSWER :
+		       m->state == MACHINE_NO_POOL ? LACK_POOL : LACK_WORKING_POOL;
+	if (m->maintenance)
+		return LACK_MAINTENANCE;
+	if (m->evacuated)
+		return LACK_EVACUATED;
+	return m->second_site ? LACK_SECOND_SITE : LACK_NOTHING;
+}
+
+enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int machine)
+{
+	const struct machine_view *m = &view->machines[machine];
+	uint8_t marks = wish->marks[machine];
+
+	if (lack_for_any(m))
+		return lack_for_any(m);
+	if (marks & (MARK_COPY | MARK_WITNESS | MARK_TAKEN))
+		return LACK_TAKEN;
+	if (room_on(m) < wish->bytes)
+		return LACK_ROOM;
+	if (marks & MARK_REFUSED)
+		return LACK_REFUSED;
+	if (wish->witness)
+		return LACK_NOTHING;
+	if (wish->block_size && m->block_size > wish->block_size)
+		return LACK_SECTORS;
+	if (wish->most_in_zone && count_in_zone(view, wish, machine) >= wish->most_in_zone)
+		return LACK_ZONE;
+	if (wish->services && !(marks & MARK_SERVICES) &&
+	    (wish->services == SERVICES_NEEDED || m->is_old))
+		return LACK_SERVICES;
+	return LACK_NOTHING;
+}
+
+/*
+ * Each volume that a machine already shares with the other copies counts as half a copy. If the
+ * same machines were always paired, one machine would have to send all data after a loss.
+ */
+static double cost_of(const struct cluster_view *view, const struct wish *wish, int machine)
+{
+	const struct machine_view *m = &view->machines[machine];
+	double copies = wish->marks[machine] & MARK_SNAPSHOT ? -SNAPSHOT_WORTH : 0;
+	int i;
+
+	for (i = 0; i < view->nr; i++)
+		if (wish->marks[i] & MARK_COPY)
+			copies += m->shared[i] / 2.0;
+	return fill_with(m, copies * (double)wish->bytes);
+}
+
+#define NR_KEYS	8
+
+/* Fills @keys in the order of their weight. Less is better. Small pools get the witnesses. */
+static void rank(const struct cluster_view *view, const struct wish *wish, int machine,
+		 double keys[static NR_KEYS])
+{
+	const struct machine_view *m = &view->machines[machine];
+	uint8_t marks = wish->marks[machine];
+	bool copy = !wish->witness;
+
+	*keys++ = lack_for_any(m) != LACK_NOTHING;
+	*keys++ = copy && marks & MARK_CLIENT;
+	*keys++ = count_in_zone(view, wish, machine);
+	*keys++ = copy && wish->services && !(marks & MARK_SERVICES);
+	*keys++ = copy && wish->urgent ? m->rebuilds : 0;
+	*keys++ = copy ? cost_of(view, wish, machine) : m->witnesses;
+	*keys++ = copy && !(marks & MARK_HERE);
+	*keys = copy ? -(double)room_on(m) : (double)m->limit;
+}
+
+bool is_better(const struct cluster_view *view, const struct wish *wish, int machine, int than)
+{
+	double ours[NR_KEYS], theirs[NR_KEYS];
+	int i = 0;
+
+	rank(view, wish, machine, ours);
+	rank(view, wish, than, theirs);
+	while (i < NR_KEYS - 1 && ours[i] == theirs[i])
+		i++;
+	return ours[i] < theirs[i];
+}
+
+/* Returns the best machine that lacks nothing, or NO_INDEX. */
+int choose_machine(const struct cluster_view *view, const struct wish *wish)
+{
+	int best = NO_INDEX, i;
+
+	for (i = 0; i < view->nr; i++)
+		if (!lack_of(view, wish, i) && (best == NO_INDEX || is_better(view, wish, i, best)))
+			best = i;
+	return best;
+}
+
+/* Counts a node for a machine, so that the next choice knows of it. */
+void give_node(struct cluster_view *view, struct wish *wish, int machine)
+{
+	struct machine_view *m = &view->machines[machine];
+	int i;
+
+	m->demand += wish->bytes;
+	m->witnesses += wish->witness;
+	m->rebuilds += wish->urgent && !wish->witness;
+	for (i = 0; !wish->witness && i < view->nr; i++) {
+		if (wish->marks[i] & MARK_COPY) {
+			m->shared[i]++;
+			view->machines[i].shared[machine]++;
+		}
+	}
+	wish->marks[machine] |= wish->witness ? MARK_WITNESS : MARK_COPY;
+}
+
+/* A machine that is away or in maintenance will take nodes again. */
+static bool is_host(const struct machine_view *m)
+{
+	return m->state != MACHINE_NO_POOL && !m->evacuated && !m->second_site && !m->healed_away;
+}
+
+/* Returns how many machines could take the nodes of a new volume if all of them worked. */
+int count_hosts(const struct cluster_view *view)
+{
+	int count = 0, i;
+
+	for (i = 0; i < view->nr; i++)
+		count += is_host(&view->machines[i]);
+	return count;
+}
+
+/* Returns the witnesses that leave a majority after @may_fail of the @holders have failed. */
+int witnesses_for(int holders, int may_fail)
+{
+	return holders > 2 * may_fail ? 0 : 2 * may_fail + 1 - holders;
+}
+
+/* Returns the copies that fit if a zone takes at most @most. */
+static int count_places(const struct cluster_view *view, int most)
+{
+	int places = 0, earlier, i, k;
+
+	for (i = 0; i < view->nr; i++) {
+		for (earlier = 0, k = 0; k < i; k++)
+			earlier += is_host(&view->machines[k]) && share_zone(view, i, k);
+		places += is_host(&view->machines[i]) && earlier < most;
+	}
+	return places;
+}
+
+/* The first copy of a clone needs the snapshot. */
+static int choose_first(const struct cluster_view *view, const struct wish *wish)
+{
+	struct wish narrow = *wish;
+	bool is_clone = false;
+	int i;
+
+	for (i = 0; i < view->nr; i++) {
+		is_clone |= !!(wish->marks[i] & MARK_SNAPSHOT);
+		narrow.marks[i] |= wish->marks[i] & MARK_SNAPSHOT ? 0 : MARK_TAKEN;
+	}
+	return choose_machine(view, is_clone ? &narrow : wish);
+}
+
+/* The operator expects the device on the machine of the command. */
+static bool is_better_primary(const struct cluster_view *view, const struct wish *wish, int machine,
+			      int than)
+{
+	uint8_t ours = wish->marks[machine], differs = ours ^ wish->marks[than];
+
+	if (differs & MARK_SNAPSHOT)
+		return ours & MARK_SNAPSHOT;
+	if (differs & MARK_HERE)
+		return ours & MARK_HERE;
+	return view->machines[machine].primaries < view->machines[than].primaries;
+}
+
+/* Chooses all machines of a new volume, and counts its nodes. Returns false if they are too few. */
+bool place_volume(struct cluster_view *view, struct placement *p)
+{
+	struct wish *wish = &p->wish;
+	int machine;
+
+	wish->most_in_zone = 1;
+	while ((int)wish->most_in_zone < p->copies &&
+	       count_places(view, (int)wish->most_in_zone) < p->copies)
+		wish->most_in_zone++;
+	for (p->nr = 0; p->nr < p->copies + p->witnesses; p->nr++) {
+		wish->witness = p->nr >= p->copies;
+		wish->bytes = wish->witness ? p->witness_bytes : p->copy_bytes;
+		machine = p->nr ? choose_machine(view, wish) : choose_first(view, wish);
+		if (machine == NO_INDEX)
+			return false;
+		give_node(view, wish, machine);
+		p->machines[p->nr] = machine;
+		if (!wish->witness && is_better_primary(view, wish, machine, p->machines[0])) {
+			p->machines[p->nr] = p->machines[0];
+			p->machines[0] = machine;
+		}
+	}
+	view->machines[p->machines[0]].primaries++;
+	return true;
+}
