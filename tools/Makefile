@@ -127,7 +127,7 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/adv
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build
 
-build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/cmd/% build/cluster/% build/remote/% build/pool/%,$(objects)) | lib
+build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/machine_options.o build/cmd/% build/cluster/% build/remote/% build/rules/% build/pool/%,$(objects)) | lib
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid \
 		-lkeyutils -lnettle -lsmartcols -Wl,-rpath-link,$(LIB)/build

@@ -10,6 +10,8 @@ _only_loops=(--config 'devices/global_filter=["a|/loop|","r|.*|"]')
 # inside MACHINE COMMAND...: runs the command there
 inside() { nsenter -t "$(< "$BATS_TEST_TMPDIR/$1.pid")" -m -u -n "${@:2}"; }
 on() { if [ -s "$BATS_TEST_TMPDIR/$1.pid" ]; then inside "$1" dstctl "${@:2}"; else in_ns "$1" dstctl "${@:2}"; fi; }
+# runs_on MACHINE VOLUME: true if it is the primary or a standby there
+runs_on() { on "$1" volume show "$2" --json | jq -e .state > /dev/null; }
 
 _install_ssh() {
 	local m
@@ -75,6 +77,19 @@ restore() {
 	local m failed=()
 	for m; do on "$m" config restore || failed+=("$m"); done
 	for m in "${failed[@]}"; do on "$m" config restore || { sleep 15 && on "$m" config restore; }; done
+}
+
+# restrict_key: gives root's key the options of pools.md
+restrict_key() {
+	defer cp /root/.ssh/{id_ed25519.pub,authorized_keys}
+	sed -i '1s|^|restrict,command="/usr/sbin/dstctl pool serve" |' /root/.ssh/authorized_keys
+}
+# tick MACHINE...: does what dst-sync.timer does each minute
+tick() { local m; for m; do on "$m" machine sync --if-pending; done; }
+# places MACHINE [VOLUME]: prints the machines of its copies, and after a slash those of its witnesses
+places() {
+	{ on "$1" machine list --json || :; } |
+		jq -r --arg v "${2:-v}" '.volumes[] | select(.name == $v) | [.copies, .witnesses] | map(sort | join(",")) | join("/")'
 }
 
 # copy_of MACHINE: prints the name of its copy of v

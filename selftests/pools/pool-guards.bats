@@ -61,12 +61,6 @@ load ../lib/pools
 	not grep . "$BATS_TEST_TMPDIR/requests"
 }
 
-# restrict_key: gives root's key the options of pools.md
-restrict_key() {
-	defer cp /root/.ssh/{id_ed25519.pub,authorized_keys}
-	sed -i '1s|^|restrict,command="/usr/sbin/dstctl pool serve" |' /root/.ssh/authorized_keys
-}
-
 @test "the commands for pools work with a restricted ssh key" {
 	warning_allow "keeps its snapshots"
 	pools a b w

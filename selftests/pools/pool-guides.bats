@@ -98,6 +98,19 @@ kept() { has_filling "$(device_of "$@")"; }
 	kept alpha data
 }
 
+@test "the guide makes a cluster, and uses a volume on a machine without a copy" {
+	bytes=10G pools alpha beta gamma delta
+	page=cluster.md
+	steps "Add machines" 3
+	steps "Create a volume" 1
+	filled alpha data
+	steps "Use a volume from any machine" 3
+	kept delta data
+	steps "Plan a long downtime" 2
+	steps "Change the delay, or turn healing off" 3
+	steps Rebalance 2
+}
+
 @test "the guide changes the disks of a pool" {
 	requires module dm_mirror
 	sdc=$(loop_disk sdc 64M) sdd=$(loop_disk sdd 64M)

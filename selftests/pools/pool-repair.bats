@@ -51,7 +51,7 @@ lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" ||
 	on b copy set "$only" --tag holes=no
 	for _ in 1 2; do
 		restore b
-		on b volume show only > /dev/null
+		runs_on b only
 		not on b export show "$copy"
 		crash b
 	done

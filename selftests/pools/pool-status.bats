@@ -42,7 +42,7 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	equal plain "${lines[1]}" "plain      -  in-sync  the primary is b (${ip[b]})"
 	[[ ${lines[2]} == "pool dst_a/pool  HEALTHY: "* ]]
 	equal witness "$(on w status | grep -c 'witness  the primary is')" 2
-	on a status v | grep '^  1  dst:'
+	on a status v | grep '^  1  b '
 	on a status --full | grep '^export plain'
 	equal primaries "$(on b volume list | awk 'NR > 1 { print $1, $NF }' | sort | xargs)" "plain b v a"
 	on b node suspend plain 1

@@ -61,6 +61,6 @@ export BATS_TEST_TIMEOUT=600
 	on w config save
 	crash w
 	restore w || :
-	on w volume show v
+	runs_on w v
 	inside w grep -q dst-own /etc/dst/config.json
 }

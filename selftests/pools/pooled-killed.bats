@@ -146,7 +146,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	equal exports "$(on a export list | grep -c /dst_a/)" 1
 	[[ $(on a snapshot list x) == *incomplete ]]
 	killed 2 volume clone v@s x
-	retry 10 on a volume show x
+	retry 10 runs_on a x
 	crash a
 	restore a
 	refused 'the clone x still needs' on a snapshot delete v s

@@ -49,16 +49,16 @@ load ../lib/pools
 	becomes a primary
 	intact a
 	all_well a b w
-	on b volume show plain
-	on w volume show one_tdata
-	not on a volume show plain
+	runs_on b plain
+	runs_on w one_tdata
+	not runs_on a plain
 	not on a export show foreign-01234567
 	on b volume stop plain
 	run -4 on b status
 	on a volume assemble plain
 	crash a b
 	restore a b
-	on a volume show plain
+	runs_on a plain
 }
 
 @test "a wrong request is refused before anything changes" {
@@ -154,7 +154,7 @@ load ../lib/pools
 	on b volume set v --failover 0
 	on w node remove v 0
 	equal copies "$(holders)" "b w"
-	not on a volume show v
+	not runs_on a v
 	crash b
 	restore b
 	intact b

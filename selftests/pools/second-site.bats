@@ -82,11 +82,11 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	reaches 2 state outdated
 	crash c
 	restore c
-	not on c volume show v
+	not runs_on c v
 	is_write_behind 2
 	on c volume resize v --size 30M
 	on a node replace v 2 --on d
-	not on d volume show v
+	not runs_on d v
 	equal places "$(holders), $(snapshots)" "a b d, d"
 	all_well a b d
 	on b snapshot auto

@@ -4,6 +4,7 @@
  */
 #include "cmd/snapshot/snapshots.h"
 #include "commands.h"
+#include "machine_options.h"
 
 static const struct option_def no_options[] = { { 0 } };
 
@@ -60,8 +61,12 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "witness-on", .arg = "MACHINES", .help = "with --on: these get a witness" },
 	{ .name = "async-on", .arg = "MACHINES",
 	  .help = "with --on: these get a copy that writes do not wait for, at a second site" },
+	{ .name = "copies", .arg = "NUMBER", .help = "if DST chooses the machines (default 2)" },
+	{ .name = "parity", .arg = "DATA+PARITY", .help = "shards in place of copies, as in 4+2" },
+	{ .name = "dry-run", .help = "only say which machines DST would choose, and why" },
 	{ .name = "uuid", .arg = "UUID", .help = "of the volume (default: a random one)" },
-	{ .name = "size", .arg = "SIZE", .help = "of the volume (default: all that fits)" },
+	{ .name = "size", .arg = "SIZE",
+	  .help = "of the volume (on whole disks by default all that fits)" },
 	{ .name = "max-size", .arg = "SIZE",
 	  .help = "limit of growth (default: 16 times its size, at least 4T; 4G if below 1G)" },
 	{ .name = "block-size", .arg = "SIZE",
@@ -150,12 +155,6 @@ static const struct option_def volume_failback_options[] = {
 	{ 0 },
 };
 
-static const struct option_def machine_evacuate_options[] = {
-	{ .name = "to", .arg = "MACHINES", .help = "use only these (default: any with room)" },
-	{ .name = "dry-run", .help = "only say what would move, and where" },
-	{ 0 },
-};
-
 static const struct option_def volume_demote_options[] = {
 	{ .name = "force",
 	  .help = "also without a standby, and while it is in use: requests fail" },
@@ -171,6 +170,8 @@ static const struct option_def volume_set_options[] = {
 	{ .name = "failover",
 	  .arg = "SECONDS",
 	  .help = "a standby takes over after this silence, 10 to 3600, or 0 for never" },
+	{ .name = "heal", .arg = "on|off",
+	  .help = "in pools: DST may move its nodes, to heal or to rebalance (default on)" },
 	{ .name = "local", .help = "with --failover: attach no standbys to a volume in pools" },
 	{ .name = "name",
 	  .arg = "NAME",
@@ -453,7 +454,7 @@ static const struct option_def volume_delete_options[] = {
 
 static const struct option_def volume_clone_options[] = {
 	{ .name = "on", .arg = "MACHINES",
-	  .help = "these get a copy; the first has the snapshot (default: all that have it)" },
+	  .help = "these get a copy; the first has the snapshot (default: DST chooses)" },
 	{ .name = "witness-on", .arg = "MACHINES", .help = "these get a witness" },
 	{ .name = "failover", .arg = "SECONDS",
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
@@ -586,31 +587,6 @@ static const struct option_def pool_serve_options[] = {
 	{ 0 },
 };
 
-static const char meet_help[] = "add these machines, which share no volume with the others yet";
-
-static const struct option_def machine_list_options[] = {
-	{ .name = "on", .arg = "MACHINES", .help = meet_help },
-	{ .name = "local", .help = "print only this machine's part, as JSON" },
-	{ 0 },
-};
-
-static const struct option_def machine_sync_options[] = {
-	{ .name = "on", .arg = "MACHINES", .help = meet_help },
-	{ .name = "if-pending", .help = "only if this machine knows of pending work, and quietly" },
-	{ 0 },
-};
-
-static const struct option_def key_copy_options[] = {
-	{ .name = "to", .arg = "MACHINES", .needed = true, .help = "such as beta,gamma" },
-	{ 0 },
-};
-
-static const struct option_def key_replace_options[] = {
-	{ .name = "on", .arg = "MACHINES", .help = "those that use it without a copy in a pool" },
-	{ .name = "force", .help = "lock out the machines that are away, or are not given" },
-	{ 0 },
-};
-
 const struct command all_commands[] = {
 	{ "status", NULL, "[VOL]", 0, 1, "show the health of all volumes, and their problems",
 	  status_options, show_status },
@@ -628,7 +604,7 @@ const struct command all_commands[] = {
 	  "draw where the data is, and list lost extents. Or find one sector", no_options,
 	  volume_map },
 	{ "volume", "create", "VOL [NODE...]", 1, -1,
-	  "create a volume. A node is a disk or an export, such as /dev/sdb,zone=1,weight=50",
+	  "create a volume in pools; or on nodes: disks or exports, such as /dev/sdb,zone=1",
 	  volume_create_options, volume_create },
 	{ "volume", "adopt", "VOL DEV", 2, 2,
 	  "make a disk with data a volume, in place. It needs some room behind the data",
@@ -770,6 +746,16 @@ const struct command all_commands[] = {
 	  "test that this machine can connect to a copy in other pools", no_options, pool_probe },
 	{ "pool", "serve", "", 0, 0, "run steps for a command on another machine. ssh starts this",
 	  pool_serve_options, pool_serve },
+	{ "cluster", "set", "", 0, 0, "change how all machines heal their volumes",
+	  cluster_set_options, cluster_set },
+	{ "cluster", "rebalance", "", 0, 0,
+	  "move copies and primaries until all machines have a like share",
+	  cluster_rebalance_options, cluster_rebalance },
+	{ "machine", "add", "MACHINE...", 1, -1,
+	  "let the cluster use the pools of more machines", machine_add_options, machine_add },
+	{ "machine", "set", "MACHINE...", 1, -1,
+	  "give machines a zone, or begin or end their maintenance", machine_set_options,
+	  machine_set },
 	{ "machine", "list", "", 0, 0, "show all machines with their pools, volumes and problems",
 	  machine_list_options, machine_list },
 	{ "machine", "sync", "", 0, 0,

@@ -64,7 +64,8 @@ func (v *Volume) Device() (string, error) {
 func (h *Host) Show(name string) (*Volume, error) {
 	v := new(Volume)
 	err := h.Query(v, "volume", "show", name)
-	if Code(err) == NotFound {
+	// A volume that runs only on other machines has no state.
+	if Code(err) == NotFound || (err == nil && v.State == "") {
 		return nil, nil
 	}
 	return v, err

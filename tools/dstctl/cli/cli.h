@@ -17,6 +17,7 @@
 
 #define CONFIG_FOLDER	"/etc/dst"
 #define CONFIG_FILE	CONFIG_FOLDER "/config.json"
+#define LOCK_FOLDER	"/run/dst-pool"
 
 #define EXIT_REFUSED	1
 #define EXIT_USAGE	2
@@ -131,6 +132,7 @@ int64_t now_ms(void);
 
 /* error.c */
 void print_errors_as_json(void);
+const char *last_error(void);
 void print_error(const char *code, const char *text);
 __printf(2, 3) int usage_error(const struct context *ctx, const char *format, ...);
 __printf(1, 2) int refuse(const char *format, ...);

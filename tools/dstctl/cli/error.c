@@ -13,10 +13,17 @@
 #include "common/text.h"
 
 static bool json_errors;
+static char last[1024];
 
 void print_errors_as_json(void)
 {
 	json_errors = true;
+}
+
+/* Returns the last error that was printed, for a status that must tell it later. */
+const char *last_error(void)
+{
+	return last;
 }
 
 /* @code stays the same in later versions. The text may change. */
@@ -24,6 +31,8 @@ void print_error(const char *code, const char *text)
 {
 	json_t *json = json_pack("{s:o, s:s}", "error", clean_string(text, ""), "code", code);
 
+	if (strcmp(code, "warning"))
+		snprintf(last, sizeof(last), "%s", text);
 	fflush(stdout);
 	if (json_errors && json) {
 		json_dumpf(json, stderr, JSON_COMPACT);

@@ -13,8 +13,6 @@
 
 #include "cli/cli.h"
 
-#define LOCK_FOLDER	"/run/dst-pool"
-
 /* Takes a lock, which lasts until the returned file is closed. Returns -1 and errno otherwise. */
 int lock_path(const char *path, bool wait)
 {

@@ -44,7 +44,7 @@ static const char *const guesses[][2] = {
 	{ "destroy", "volume stop" },
 	{ "volume remove", "volume stop" },
 	{ "volume rm", "volume stop" },
-	{ "volume destroy", "volume stop" },
+	{ "volume destroy", "volume delete" },
 	{ "pool list", "pool show" },
 	{ "copy list", "pool show" },
 	{ "rename", "volume set" },

@@ -45,6 +45,8 @@ int move_check(const struct move *move);
 int move_check_copy(const struct move *move);
 int move_begin(const struct move *move);
 int move_complete(const struct move *move);
+int keep_startable(struct pooled *vol, bool own_changes, const char *next);
+int begin_removal(struct pooled *vol, const json_t *node, bool force);
 int remove_node(struct pooled *vol, const json_t *node, bool force);
 int report_departures(struct pooled *vol);
 

@@ -257,7 +257,7 @@ static int lock_when_complete(struct pooled *vol, const struct machine *to)
  * Without failover, only the primary starts the volume at boot, normally from its own copy. If that
  * copy changes, or the primary has none, this updates the primary's saved configuration.
  */
-static int keep_startable(struct pooled *vol, bool own_changes, const char *next)
+int keep_startable(struct pooled *vol, bool own_changes, const char *next)
 {
 	if (json_number(vol->volume, "failover_ms") || (!own_changes && node_on(vol, vol->primary)))
 		return 0;
@@ -301,8 +301,8 @@ static json_t *with_accepted_loss(const struct pooled *vol, json_t *command)
 	return command;
 }
 
-/* Removes a node and its copy, and waits. @force: even if failover then lacks its third vote. */
-int remove_node(struct pooled *vol, const json_t *node, bool force)
+/* Like remove_node(), but the node may still be leaving afterwards. */
+int begin_removal(struct pooled *vol, const json_t *node, bool force)
 {
 	json_t *command = WORDS("node", "remove", vol->name, number_of(node), "--local",
 				force ? "--force" : NULL);
@@ -313,7 +313,13 @@ int remove_node(struct pooled *vol, const json_t *node, bool force)
 					 place_on(vol, vol->primary) : NULL) ||
 	    on_primary(vol, with_accepted_loss(vol, command)))
 		return undo(vol, node);
-	if (lock_when_complete(vol, NULL))
+	return 0;
+}
+
+/* Removes a node and its copy, and waits. @force: even if failover then lacks its third vote. */
+int remove_node(struct pooled *vol, const json_t *node, bool force)
+{
+	if (begin_removal(vol, node, force) || lock_when_complete(vol, NULL))
 		return EXIT_REFUSED;
 	if (json_node(vol->volume, json_number(node, "index")))
 		return refuse("the removal of node %s was cancelled", number_of(node));

@@ -10,6 +10,7 @@
 #include "cluster/pooled.h"
 
 #define UDEV_READ_SECONDS	3
+#define GIVE_UP_MS		20000
 
 /* Returns the copy of the volume on a machine, or NULL. */
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
@@ -47,6 +48,41 @@ const char *place_on(const struct pooled *vol, const struct machine *machine)
 const json_t *node_on(const struct pooled *vol, const struct machine *machine)
 {
 	return machine_node(machine, vol->volume, machine == vol->primary);
+}
+
+/* Returns true if the volume has yet to give up a node whose link or machine has just failed. */
+static bool is_losing_a_node(struct pooled *vol)
+{
+	const struct machine *m;
+	const json_t *node;
+	size_t i;
+
+	for_each_node(vol->volume, i, node) {
+		if (json_flag(node, "witness"))
+			continue;
+		if (json_is(node, "state", "reconnecting"))
+			return true;
+		for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+			if (json_is(node, "state", "in-sync") && is_silent(m->listen) &&
+			    !strncmp(json_text(node, "where"), textf("%s/", m->listen),
+				     strlen(m->listen) + 1))
+				return true;
+	}
+	return false;
+}
+
+/* A command may come before the volume has noticed a dead machine. The kernel would refuse it. */
+int await_given_up(struct pooled *vol)
+{
+	int64_t end = now_ms() + GIVE_UP_MS;
+
+	while (is_losing_a_node(vol) && now_ms() < end) {
+		sleep(1);
+		if (machine_run(&vol->cluster, vol->primary, WORDS("volume", "show", vol->name)))
+			return EXIT_REFUSED;
+		vol->volume = vol->primary->result;
+	}
+	return 0;
 }
 
 /* Refuses if a machine of --on has another volume with this name. The operator may mean that. */
@@ -129,6 +165,24 @@ int pooled_read(struct pooled *vol, const struct context *ctx)
 		vol->primary = m;
 		vol->volume = volume;
 	}
+	return 0;
+}
+
+/* Finds the name and the key of the copies, if the uuid was set before pooled_open(). */
+int pooled_find_copy(struct pooled *vol)
+{
+	const json_t *copy = NULL;
+	const struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		copy = copy ?: copy_on(vol, m);
+	if (!copy)
+		return refuse("no pool that answers has a copy of volume %s", vol->name);
+	if (!json_is(copy, "owner", HOST_OWNER))
+		return refuse("volume %s belongs to %s. Move it there", vol->name,
+			      json_text(copy, "owner"));
+	vol->copy = json_text(copy, "name");
+	vol->key = json_text(copy, "key");
 	return 0;
 }
 

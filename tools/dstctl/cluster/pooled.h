@@ -7,6 +7,9 @@
 
 #include "cluster/catch_up.h"
 
+/* This tag is "yes" in a copy that must not stand by until its machine has the services. */
+#define NEEDS_SERVICES	"needs_services"
+
 /**
  * struct pooled - a volume in pools, as its machines see it
  * @ctx:	the command line
@@ -30,6 +33,7 @@ struct pooled {
 };
 
 /* standbys.c */
+bool machine_has_services(const struct machine *machine);
 int stand_by(struct pooled *vol, struct machine *machine);
 int pooled_failover(const struct context *ctx);
 int take_first_snapshot(struct pooled *vol, struct machine *machine);
@@ -38,6 +42,7 @@ int take_first_snapshot(struct pooled *vol, struct machine *machine);
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines);
 int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines);
 int pooled_read(struct pooled *vol, const struct context *ctx);
+int pooled_find_copy(struct pooled *vol);
 int check_same_volume(struct pooled *vol, const json_t *machines);
 int check_exists(const struct pooled *vol);
 int check_runs(struct pooled *vol);
@@ -55,6 +60,7 @@ int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines);
+int await_given_up(struct pooled *vol);
 int await_tags(struct pooled *vol);
 int tag_copies(struct pooled *vol, const char *tag);
 int note_departure(struct pooled *vol, const struct machine *machine);

@@ -9,13 +9,21 @@
 #define FIRST_TRIES	10
 #define RETRY_SECONDS	2
 
+/* Returns true if a machine has services for the volume of its view. */
+bool machine_has_services(const struct machine *machine)
+{
+	return json_array_size(json_object_get(machine->view, "services"));
+}
+
 /* Makes a machine a standby, if the volume has failover, and that machine has a copy. */
 int stand_by(struct pooled *vol, struct machine *machine)
 {
 	const json_t *services = json_object_get(vol->volume, "services");
 
 	if (!json_number(vol->volume, "failover_ms") || !node_on(vol, machine) ||
-	    !json_is(copy_on(vol, machine), "role", "data") || is_async_on(vol, machine))
+	    !json_is(copy_on(vol, machine), "role", "data") || is_async_on(vol, machine) ||
+	    (json_is(copy_on(vol, machine), NEEDS_SERVICES, "yes") &&
+	     !machine_has_services(machine)))
 		return 0;
 	if (json_flag(running_on(vol, machine), "client"))
 		warn("warning: %s has a copy, but is a client, which never takes over. %s %s",
@@ -23,7 +31,7 @@ int stand_by(struct pooled *vol, struct machine *machine)
 		     vol->name);
 	if (running_on(vol, machine))
 		return 0;
-	if (json_array_size(services))
+	if (json_array_size(services) && !machine_has_services(machine))
 		warn("warning: %s can take over now. Prepare the services there: %s %s %s",
 		     machine->name, "dstctl volume services", vol->name, join(services, " "));
 	return machine_run(&vol->cluster, machine,

@@ -5,7 +5,7 @@
 #ifndef DSTCTL_POOLED_H
 #define DSTCTL_POOLED_H
 
-#include "cluster/move.h"
+#include "cluster/converge.h"
 #include "cmd/config/config.h"
 #include "pool/snapshot.h"
 
@@ -36,6 +36,11 @@ int machine_list(struct context *ctx);
 int machine_sync(struct context *ctx);
 int machine_rename(struct context *ctx);
 int machine_forget(struct context *ctx);
+int machine_add(struct context *ctx);
+int machine_set(struct context *ctx);
+int cluster_set(struct context *ctx);
+int cluster_rebalance(struct context *ctx);
+int volume_set_healing(const struct context *ctx);
 int machine_evacuate(struct context *ctx);
 int volume_failback(struct context *ctx);
 int volume_delete(struct context *ctx);
@@ -68,6 +73,7 @@ int restore_pool(json_t *config);
 int export_pool(const struct context *ctx, struct pool *pool);
 
 /* pool_status.c */
+bool lacks_services(const json_t *copy);
 json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, const char *name);
 
 /* forward.c */
@@ -79,7 +85,21 @@ int forward_to_primary(struct context *ctx);
 bool catch_up_at_boot(void);
 int announce_address(struct pool *pool);
 
+/* elsewhere.c */
+bool knows_machines(void);
+int show_elsewhere(const struct context *ctx);
+int find_addresses(const struct context *ctx, json_t *addresses);
+const char *host_name_of(const char *name);
+
+/* placed.c */
+int placed_create(struct context *ctx);
+const json_t *earlier_machines(struct survey *survey, const char *volume);
+json_t *chosen_names(struct survey *survey, const struct placement *p);
+
 /* pooled_create.c */
+int take_shard_params(const struct context *ctx, uint64_t *data, uint64_t *parity);
+int check_shard_counts(const struct context *ctx, uint64_t data, uint64_t parity);
+uint64_t limit_for_pools(uint64_t size, uint64_t largest_pool);
 int make_uuid(struct pooled *vol);
 int report_created(struct pooled *vol, json_t *standbys, bool empty);
 

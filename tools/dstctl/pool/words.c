@@ -133,3 +133,22 @@ json_t *pass_options(const struct context *ctx, json_t *command, const char *but
 							 opt->def->arg ? opt->value : NULL));
 	return command;
 }
+
+/* Makes @new like @ctx, but with the arguments and options @words. Returns an exit status. */
+int parse_words(struct context *new, const struct context *ctx, const json_t *words)
+{
+	char **argv = calloc(json_array_size(words) + 1, sizeof(*argv));
+	int status, i;
+
+	if (!argv)
+		return refuse("out of memory");
+	for (i = 0; word_at(words, (size_t)i); i++)
+		argv[i] = (char *)word_at(words, (size_t)i);
+	*new = (struct context){
+		.dst = ctx->dst, .commands = ctx->commands, .command = ctx->command,
+	};
+	status = parse_args(new, i, argv);
+	new->json = ctx->json;
+	free(argv);
+	return status;
+}

@@ -20,5 +20,6 @@ const char *word_at(const json_t *array, size_t i);
 bool has_word(const json_t *array, const char *word);
 json_t *option_words(const struct context *ctx, const char *name);
 json_t *pass_options(const struct context *ctx, json_t *command, const char *but);
+int parse_words(struct context *new, const struct context *ctx, const json_t *words);
 
 #endif /* DSTCTL_WORDS_H */

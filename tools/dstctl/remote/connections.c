@@ -7,6 +7,8 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -15,6 +17,7 @@
 #include "remote/remote.h"
 
 #define SSH	"ssh -o BatchMode=yes -o ConnectTimeout=10"
+#define HELLO_MS	1000	/* after so long without a hello, the machine's pool is probed */
 
 /* Returns the end of the array of machines. */
 struct machine *cluster_end(struct cluster *cluster)
@@ -83,14 +86,16 @@ static json_t *clean_reply(json_t *reply)
 	return reply;
 }
 
-/* Waits until each machine has replied, or is away. */
-static void await_replies(struct cluster *cluster)
+/* Waits until each machine has replied or is away, but not beyond @end. */
+static void await_replies_until(struct cluster *cluster, int64_t end)
 {
 	struct pollfd files[MAX_MACHINES];
 	struct machine *m;
 	size_t due, i;
+	int64_t left;
 
 	do {
+		left = MAX(MIN(end - now_ms(), KEEPALIVE_MS), 0);
 		for (due = 0, i = 0, m = cluster->all; i < cluster->nr; i++, m++) {
 			files[i].fd = m->asked && !m->reply && !m->away ? m->lines.fd : -1;
 			files[i].events = POLLIN;
@@ -98,7 +103,7 @@ static void await_replies(struct cluster *cluster)
 			if (!m->away && files[i].fd < 0)
 				lines_send(m->lines.fd, NULL);
 		}
-		if (!due || poll(files, cluster->nr, KEEPALIVE_MS) < 0)
+		if (!due || poll(files, cluster->nr, (int)left) < 0)
 			continue;
 		for (i = 0, m = cluster->all; i < cluster->nr; i++, m++) {
 			if (files[i].fd < 0)
@@ -109,11 +114,16 @@ static void await_replies(struct cluster *cluster)
 			else
 				disconnect(m);
 		}
-	} while (due);
+	} while (due && now_ms() < end);
+}
+
+static void await_replies(struct cluster *cluster)
+{
+	await_replies_until(cluster, INT64_MAX);
 }
 
 /* Prints the errors and warnings of a reply, each with the name of its machine. */
-static int report(struct machine *machine)
+static int report(const struct cluster *cluster, struct machine *machine)
 {
 	const json_t *lines = split(json_text(machine->reply, "errors"), "\n"), *error;
 	const char *line;
@@ -127,6 +137,8 @@ static int report(struct machine *machine)
 	for (i = 0; (line = word_at(lines, i)); i++) {
 		line += strncmp(line, "dstctl: ", 8) ? 0 : 8;
 		error = kept(json_loads(line, 0, NULL));
+		if (cluster->hides_warnings && json_is(error, "code", "warning"))
+			continue;
 		print_error(error ? json_text(error, "code") : "refused",
 			    textf("%s: %s", machine->name,
 				  error ? json_text(error, "error") : line));
@@ -147,10 +159,38 @@ int cluster_wait(struct cluster *cluster)
 	await_replies(cluster);
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		if (m->asked)
-			status |= report(m);
+			status |= report(cluster, m);
 		m->asked = false;
 	}
 	return status;
+}
+
+/* Like cluster_wait(), but succeeds if one machine has. */
+int cluster_wait_for_any(struct cluster *cluster)
+{
+	const struct machine *m;
+	bool any = false;
+
+	await_replies(cluster);
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		any |= m->asked && m->reply && !json_number(m->reply, "status");
+	return cluster_wait(cluster) && !any ? EXIT_REFUSED : 0;
+}
+
+/* Ends all agents, which releases their locks, and leaves the cluster zeroed. */
+void cluster_close(struct cluster *cluster)
+{
+	struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (!m->away)
+			close(m->lines.fd);
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		if (!m->away)
+			program_end(&m->agent, PROMPT_MS);
+		free(m->lines.buf);
+	}
+	memset(cluster, 0, sizeof(*cluster));
 }
 
 /* Runs one command of dstctl on a machine, and waits for it. */
@@ -231,6 +271,44 @@ static int check_protocol(struct machine *machine)
 			    "Install the same release on both, and repeat the command"));
 }
 
+/* Returns the address of the pool for a name that this machine has a hint for, or "". */
+static const char *hinted_address(struct cluster *cluster, const char *name)
+{
+	const char *id, *listen;
+	json_t *hint;
+
+	json_object_foreach(json_object_get(cluster->all->file, "machines"), id, hint) {
+		listen = json_text(hint, "listen");
+		if (!strcasecmp(json_text(hint, "name"), name) ||
+		    !strcasecmp(json_text(hint, "host"), name) || !strcmp(host_of(listen), name))
+			return listen;
+	}
+	return "";
+}
+
+/* Only a machine with a pool is sure to be on the network of the pools. */
+static void give_up_dead(struct cluster *cluster, size_t first)
+{
+	json_t *addresses = kept(json_array());
+	struct machine *m;
+
+	await_replies_until(cluster, now_ms() + HELLO_MS);
+	for (m = cluster->all + first; *cluster->all->pool && m < cluster_end(cluster); m++)
+		if (!m->reply && !m->away)
+			json_array_extend(addresses, WORDS(hinted_address(cluster, m->name)));
+	if (!json_array_size(addresses))
+		return;
+	probe_addresses(addresses);
+	await_replies_until(cluster, 0);
+	for (m = cluster->all + first; m < cluster_end(cluster); m++) {
+		if (m->reply || m->away || !is_silent(hinted_address(cluster, m->name)))
+			continue;
+		close(m->lines.fd);
+		program_end(&m->agent, 0);
+		m->away = "neither ssh nor its pool answers";
+	}
+}
+
 /* Of the machines from @first on, keeps those that answer, and that the cluster does not have. */
 static int admit_new(struct cluster *cluster, size_t first)
 {
@@ -238,6 +316,7 @@ static int admit_new(struct cluster *cluster, size_t first)
 	const char *name;
 	int status = 0;
 
+	give_up_dead(cluster, first);
 	await_replies(cluster);
 	cluster->nr = first;
 	for (new = cluster_end(cluster); new < end; new++) {

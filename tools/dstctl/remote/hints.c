@@ -7,6 +7,7 @@
  * A key stands for a machine. It is a name, the address of a pool or a node, or the id of a pool.
  */
 #include <string.h>
+#include <strings.h>
 
 #include "remote/remote.h"
 
@@ -34,8 +35,8 @@ json_t *hints_for(struct cluster *cluster, const char *key)
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		json_object_foreach(hints_of(m), id, hint)
-			if (!strcmp(id, key) || json_is(hint, "name", host) ||
-			    json_is(hint, "host", host) ||
+			if (!strcmp(id, key) || !strcasecmp(json_text(hint, "name"), host) ||
+			    !strcasecmp(json_text(hint, "host"), host) ||
 			    (!is_pool_id(key) && !strcmp(address_in(hint), host)))
 				json_array_append(found, hint);
 	return found;
@@ -214,6 +215,12 @@ int cluster_reach_all(struct cluster *cluster)
 	return cluster_require(cluster, known_pools(cluster));
 }
 
+/* A name that has worked stays, so that it does not depend on how a command was typed. */
+static bool is_better_name(struct cluster *cluster, const char *name, const char *old)
+{
+	return !is_ip_address(name) && (is_ip_address(old) || *json_text(cluster->failures, old));
+}
+
 /* Returns the hint that @receiver should have for a machine. Its own name for ssh stays. */
 static json_t *current_hint(struct cluster *cluster, const struct machine *receiver,
 			    const struct machine *machine, bool renamed)
@@ -224,8 +231,8 @@ static json_t *current_hint(struct cluster *cluster, const struct machine *recei
 
 	if (!machine->hello)
 		return old;
-	if (machine->ssh && (renamed || !own ||
-			     (receiver == cluster->all && !is_ip_address(machine->ssh))))
+	if (machine->ssh && (renamed || !own || (receiver == cluster->all &&
+						 is_better_name(cluster, machine->ssh, name))))
 		name = machine->ssh;
 	return kept(json_pack("{s:s, s:s, s:s, s:s}", "pool", machine->pool, "name", name, "host",
 			      json_text(machine->hello, "host"), "listen", machine->listen));

@@ -68,6 +68,26 @@ bool is_primary_status(const json_t *volume)
 	       !json_is(volume, "state", "fenced");
 }
 
+/* Returns true for the status of a volume in pools on its primary. */
+bool is_pooled_primary(const json_t *volume)
+{
+	return is_primary_status(volume) && !json_is(volume, "state", "stopped") &&
+	       pool_node_of(volume) && !json_flag(volume, "raw");
+}
+
+/* Sets the result of each machine to its "machine list --local", or to NULL. */
+void ask_for_statuses(struct cluster *cluster)
+{
+	struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (!m->away)
+			machine_ask(m, WORDS("machine", "list", "--local"));
+	cluster_wait(cluster);
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		m->result = !m->away && json_is_object(m->result) ? m->result : NULL;
+}
+
 /* Returns the primary of a volume. Returns NULL if there is none, or more than one. */
 struct machine *cluster_primary(struct cluster *cluster, const char *uuid)
 {
@@ -242,7 +262,7 @@ static bool is_alive(struct cluster *cluster, const struct machine *machine)
 		if (json_number(node, "connections") && json_number(node, "silent_ms") < ALIVE_MS)
 			return true;
 	}
-	return accepts_connections(machine->listen);
+	return !is_silent(machine->listen) && accepts_connections(machine->listen);
 }
 
 /* Refuses if a machine runs, but ssh can't reach it: it could use what the command changes. */
@@ -270,6 +290,7 @@ int cluster_open(struct cluster *cluster, const char *volume, const json_t *name
 {
 	size_t known;
 
+	cluster->searches = true;
 	if (check_volume_name(volume) || cluster_reach(cluster, names))
 		return EXIT_REFUSED;
 	do {
@@ -281,5 +302,6 @@ int cluster_open(struct cluster *cluster, const char *volume, const json_t *name
 	if (check_absent_are_down(cluster))
 		return EXIT_REFUSED;
 	share_hints(cluster, NULL);
+	share_settings(cluster);
 	return 0;
 }

@@ -101,10 +101,5 @@ int note_store(struct cluster *cluster, json_t *note)
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		machine_store(m, "notes", changes);
-	if (!cluster_wait(cluster))
-		return 0;
-	for (m = cluster->all; m < cluster_end(cluster); m++)
-		if (m->reply && !json_number(m->reply, "status"))
-			return 0;
-	return EXIT_REFUSED;
+	return cluster_wait_for_any(cluster);
 }

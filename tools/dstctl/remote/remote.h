@@ -2,6 +2,7 @@
 /*
  * The way to the pools of other machines. The superblocks say which machines have a volume.
  * CLUSTER_FILE only has hints for ssh, and notes of work that some machine still has to do.
+ * SETTINGS_FILE has the settings that all machines share, and the moves that are under way.
  *
  * A function that returns an int returns an exit status, and has printed the error.
  */
@@ -9,11 +10,12 @@
 #define DSTCTL_REMOTE_H
 
 #include "pool/keys.h"
+#include "rules/rules.h"
 
 #define CLUSTER_FILE	"/etc/dst/cluster.json"
+#define SETTINGS_FILE	"/etc/dst/cluster-settings.json"
 #define STEP_VARIABLE	"DST_IS_STEP"	/* is set for the steps of an agent, which use no ssh */
 #define POOL_PROTOCOL	1	/* of "dstctl pool serve" in all releases 1.x */
-#define MAX_MACHINES	128
 #define KEEPALIVE_MS	5000	/* both ends of a connection send an empty line so often */
 #define SILENCE_MS	60000	/* and give the other end up after so long */
 
@@ -41,8 +43,14 @@ json_t *lines_take(struct lines *lines);
 	"Correct the file. If you remove it, you lose pending work that only this machine knows of"
 json_t *cluster_file_load(struct file_error *error);
 json_t *cluster_file_read(void);
+bool is_later_setting(const json_t *entry, const json_t *than);
+bool is_expired_setting(const json_t *entry);
 void cluster_file_merge(json_t *file, json_t *changes);
 const char *cluster_file_update(json_t *changes);
+
+/* silence.c */
+bool is_silent(const char *uri);
+void probe_addresses(const json_t *uris);
 
 /* steps.c */
 const char *why_no_step(const struct context *agent, const json_t *words);
@@ -59,7 +67,7 @@ int pool_serve(struct context *ctx);
  * @listen:	the address of that pool, or ""
  * @away:	why it can't be reached, or NULL
  * @hello:	the first message of its agent, or NULL
- * @file:	its CLUSTER_FILE, or NULL
+ * @file:	its CLUSTER_FILE with its "settings", or NULL
  * @agent:	"dstctl pool serve", or the ssh that runs it
  * @lines:	the connection to it
  * @asked:	a request was sent, and its reply was not reported yet
@@ -94,7 +102,9 @@ struct machine {
  * @all_keys:	the agents get the option --all-keys. A forced command of ssh ignores that
  * @reads_only:	the command changes nothing, so it may leave out a machine that is alive
  * @snapshots:	also reach the machines that have only snapshots of the volume
- * @searches:	ask all known machines if those reached so far know nothing of the volume
+ * @searches:	ask all known machines if those reached so far know nothing of the volume.
+ *		cluster_open() sets this
+ * @hides_warnings: the warnings of steps would mislead, so they are not printed
  */
 struct cluster {
 	size_t nr;
@@ -106,6 +116,7 @@ struct cluster {
 	bool reads_only;
 	bool snapshots;
 	bool searches;
+	bool hides_warnings;
 };
 
 /* connections.c */
@@ -120,6 +131,8 @@ void machine_request(struct machine *machine, json_t *request);
 void machine_ask(struct machine *machine, json_t *command);
 void machine_store(struct machine *machine, const char *part, json_t *changes);
 int cluster_wait(struct cluster *cluster);
+int cluster_wait_for_any(struct cluster *cluster);
+void cluster_close(struct cluster *cluster);
 int machine_run(struct cluster *cluster, struct machine *machine, json_t *command);
 
 /* hints.c */
@@ -133,11 +146,25 @@ int cluster_reach(struct cluster *cluster, const json_t *names);
 int cluster_reach_all(struct cluster *cluster);
 void share_hints(struct cluster *cluster, const struct machine *renamed);
 
+/* machine_names.c */
+json_t *machines_in(const struct context *ctx, const char *option_name);
+void name_machines(json_t *volume, const json_t *file);
+
+/* settings.c */
+const json_t *setting(struct cluster *cluster, const char *id);
+json_t *all_settings(struct cluster *cluster);
+void share_settings(struct cluster *cluster);
+json_t *edit_setting(struct cluster *cluster, json_t *changes, const char *id);
+int store_settings(struct cluster *cluster, json_t *changes);
+const char *machine_setting_id(struct cluster *cluster, const struct machine *machine);
+
 /* members.c */
 const json_t *machine_copy(const struct machine *machine, const char *uuid);
 const json_t *machine_volume(const struct machine *machine, const char *uuid);
 const json_t *machine_node(const struct machine *machine, const json_t *volume, bool is_primary);
 bool is_primary_status(const json_t *volume);
+bool is_pooled_primary(const json_t *volume);
+void ask_for_statuses(struct cluster *cluster);
 struct machine *cluster_primary(struct cluster *cluster, const char *uuid);
 const json_t *latest_superblock(struct cluster *cluster, const char *uuid);
 int check_volume_name(const char *volume);

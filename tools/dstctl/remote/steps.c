@@ -65,7 +65,7 @@ static const struct step steps[] = {
 	{ "volume promote", RUNS, 0, "" },
 	{ "volume show", RUNS, 0, "" },
 	{ "volume save", SAVES, 1, "" },
-	{ "volume demote", RUNS, 0, "" },
+	{ "volume demote", RUNS, 0, "to" },
 	{ "volume stop", RUNS, 0, "" },
 	{ "volume set", RUNS, 0,
 	  "local failover param unset-param io-timeout grace no-wait data-digest scan-contents checksums resync-limit dirty-limit resync accept-data-loss dry-run wait",

@@ -222,6 +222,9 @@ void add_standby_problems(json_t *volume)
 		/* A standby believes no address that only one node names. */
 		if (*json_text(node, "where") && !(*why && json_flag(volume, "has_primary")))
 			continue;
+		if (json_flag(node, "witness") &&
+		    is_pool_address(json_text(node, "where"), json_text(volume, "uuid")))
+			continue;
 		if (!strncmp(json_text(node, "where"), "export:", strlen("export:"))) {
 			send_to_primary(problem, volume);
 			continue;

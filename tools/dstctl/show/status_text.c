@@ -73,8 +73,11 @@ static const char *node_detail(const json_t *volume, const json_t *node, char bu
 	return buf;
 }
 
+/* In a pool, the name of the machine says all that the address does. */
 static const char *node_place(const json_t *node)
 {
+	if (*json_text(node, "machine_name"))
+		return json_text(node, "machine_name");
 	return *json_text(node, "where") ? json_text(node, "where") : "(not given)";
 }
 
@@ -169,6 +172,10 @@ static void print_upkeep(FILE *out, const json_t *volume, int columns)
 {
 	char text[MESSAGE_SIZE + 16], last[MESSAGE_SIZE];
 
+	if (*json_text(volume, "healing")) {
+		snprintf(text, sizeof(text), "healing %s", json_text(volume, "healing"));
+		print_wrapped(out, text, columns);
+	}
 	if (has_parity(volume)) {
 		snprintf(text, sizeof(text), "space: %s", space_text(volume, last));
 		print_wrapped(out, text, columns);

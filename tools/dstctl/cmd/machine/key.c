@@ -211,7 +211,7 @@ int key_copy(struct context *ctx)
 	if (check_name(ctx))
 		return EXIT_USAGE;
 	if (load_key(ctx, ctx->args[0], NULL) ||
-	    cluster_reach(&cluster, split(option(ctx, "to"), ",")))
+	    cluster_reach(&cluster, machines_in(ctx, "to")))
 		return EXIT_REFUSED;
 	for (m = cluster.all; m < cluster_end(&cluster); m++)
 		if (m->away)
@@ -230,7 +230,7 @@ int key_replace(struct context *ctx)
 		return EXIT_USAGE;
 	if (!strcmp(ctx->args[0], "kubernetes"))
 		return refuse("the Kubernetes driver would undo that. Give its chart a new key");
-	return key_rotate(&cluster, ctx->args[0], split(option(ctx, "on"), ","),
+	return key_rotate(&cluster, ctx->args[0], machines_in(ctx, "on"),
 			  option(ctx, "force")) ||
 	       print_machines(ctx, &cluster, "has a new secret");
 }

@@ -16,6 +16,7 @@ static int sync_all(struct cluster *cluster, bool *worked)
 	if (cluster_reach_all(cluster))
 		return EXIT_REFUSED;
 	share_hints(cluster, NULL);
+	share_settings(cluster);
 	notes = cluster_notes(cluster);
 	json_array_foreach(notes, i, note) {
 		if (!note_has_work(cluster, note)) {
@@ -104,7 +105,7 @@ static bool is_idle(struct cluster *cluster)
  */
 static bool lacks_only_ssh(struct cluster *cluster, const struct machine *m)
 {
-	return m->away && accepts_connections(m->listen) &&
+	return m->away && !is_silent(m->listen) && accepts_connections(m->listen) &&
 	       cluster_locate(cluster, m->listen)->away;
 }
 
@@ -139,14 +140,19 @@ int machine_sync(struct context *ctx)
 	struct file_error error;
 	json_t *notes, *note;
 	bool worked;
+	int status;
 	size_t i;
 
 	kept(cluster_file_load(&error));
 	if (must_keep(&error))
 		return refuse("%s. %s", error.text, CLUSTER_FILE_ADVICE);
-	if (option(ctx, "if-pending"))
-		return is_idle(&cluster) ? log_missing_ssh(&cluster) : sync_all(&cluster, &worked);
-	if (cluster_reach(&cluster, split(option(ctx, "on"), ",")) || sync_all(&cluster, &worked))
+	if (option(ctx, "if-pending")) {
+		status = is_idle(&cluster) ? log_missing_ssh(&cluster) :
+					     sync_all(&cluster, &worked);
+		cluster_close(&cluster);
+		return (module_is_loaded() && heal_volumes(ctx, running_status)) || status;
+	}
+	if (cluster_reach(&cluster, machines_in(ctx, "on")) || sync_all(&cluster, &worked))
 		return EXIT_REFUSED;
 	for (m = cluster.all; m < cluster_end(&cluster); m++)
 		if (m->away)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl machine evacuate: moves all nodes and primaries off a machine, one volume after the other.
+ * dstctl machine evacuate: moves all nodes and primaries off a machine. Many volumes copy at once.
  * A new copy has the tag "evacuates" until its move is complete, so that a repetition finds it.
  */
 #include <errno.h>
@@ -30,6 +30,7 @@ struct target {
  * @place:	its place among all volumes, as text
  * @from:	the machine
  * @dry_run:	change nothing
+ * @view:	of the machines, with the nodes that they have got so far
  * @targets:	for each machine of the cluster
  */
 struct evacuation {
@@ -39,6 +40,7 @@ struct evacuation {
 	const char *place;
 	struct machine *from;
 	bool dry_run;
+	struct cluster_view view;
 	struct target targets[MAX_MACHINES];
 };
 
@@ -74,7 +76,7 @@ static void progress(const struct evacuation *e, const char *text)
  */
 static int inventory(struct evacuation *e, const char *name)
 {
-	const json_t *to = split(option(&e->ctx, "to"), ",");
+	const json_t *to = machines_in(&e->ctx, "to");
 	struct cluster *cluster = &e->vol.cluster;
 	struct machine *m;
 	size_t i;
@@ -93,8 +95,10 @@ static int inventory(struct evacuation *e, const char *name)
 			machine_ask(m, WORDS("machine", "list", "--local"));
 	if (cluster_wait(cluster))
 		return EXIT_REFUSED;
+	view_machines(&e->view, cluster, all_settings(cluster));
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		target_of(e, m)->status = m->away ? NULL : m->result;
+		view_pool(&e->view.machines[m - cluster->all], m);
 		target_of(e, m)->allowed = !word_at(to, 0) && m != e->from && pool_of(e, m) &&
 			!json_array_size(json_object_get(pool_of(e, m), "async_copies"));
 	}
@@ -144,35 +148,76 @@ static json_t *list_volumes(struct evacuation *e)
 	return entries;
 }
 
-static uint64_t room_of(struct evacuation *e, const struct machine *machine)
+/* A volume that has no primary comes first, and a witness last. */
+static uint64_t copies_of(struct evacuation *e, const json_t *entry)
 {
-	return sub_sat(json_number(json_object_get(machine->view, "pool"), "free"),
-		       target_of(e, machine)->planned);
+	const struct machine *m;
+	const json_t *volume;
+
+	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
+		volume = json_find(json_object_get(target_of(e, m)->status, "volumes"), "uuid",
+				   json_text(entry, "uuid"));
+		if (is_pooled_primary(volume))
+			return json_flag(machine_node(e->from, volume, m == e->from), "witness") ?
+			       UINT64_MAX : json_number(volume, "least_copies");
+	}
+	return 0;
 }
 
-static bool is_client(struct evacuation *e, const struct machine *machine)
+/* Returns the entries in the order of their copies. Only a lost machine makes that urgent. */
+static json_t *by_urgency(struct evacuation *e, json_t *entries)
 {
-	return json_flag(running_on(&e->vol, machine), "client");
+	json_t *sorted = kept(json_array()), *copies = kept(json_array()), *entry, *own;
+	size_t i, k;
+
+	if (pool_of(e, e->from))
+		return entries;
+	json_array_foreach(entries, i, entry) {
+		own = number_json(copies_of(e, entry));
+		for (k = i; k && (uint64_t)json_integer_value(json_array_get(copies, k - 1)) >
+				 (uint64_t)json_integer_value(own); k--)
+			;
+		json_array_insert_new(copies, k, own);
+		json_array_insert(sorted, k, entry);
+	}
+	return sorted;
 }
 
-/* A client never takes over, so it gets a copy only if no other machine can. */
-static bool is_better(struct evacuation *e, const struct machine *a, const struct machine *b)
+/* Returns what the node on the machine needs. */
+static struct wish wish_of(struct evacuation *e)
 {
-	if (is_client(e, a) != is_client(e, b) && !json_flag(node_on(&e->vol, e->from), "witness"))
-		return is_client(e, b);
-	return room_of(e, a) > room_of(e, b);
+	struct pooled *vol = &e->vol;
+	const struct move move = replacement_of(vol, node_on(vol, e->from), NULL);
+	struct wish wish = {
+		.bytes = move_size(&move), .witness = move.witness, .urgent = true,
+		.services = json_array_size(json_object_get(vol->volume, "services")) ?
+			    SERVICES_WANTED : SERVICES_NONE,
+	};
+	const struct machine *m;
+	uint8_t *marks;
+
+	for (m = vol->cluster.all; m < vol->cluster.all + e->view.nr; m++) {
+		marks = &wish.marks[m - vol->cluster.all];
+		if (m != e->from && node_on(vol, m))
+			*marks = json_flag(node_on(vol, m), "witness") ? MARK_WITNESS : MARK_COPY;
+		*marks |= json_flag(running_on(vol, m), "client") ? MARK_CLIENT : 0;
+		*marks |= machine_has_services(m) ? MARK_SERVICES : 0;
+	}
+	return wish;
 }
 
 /* Returns the best machine that may take the node, and was not tried; or NULL. */
 static struct machine *best_target(struct evacuation *e)
 {
-	struct machine *m, *best = NULL;
+	const struct wish wish = wish_of(e);
+	int best = NO_INDEX, i;
 
-	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++)
-		if (target_of(e, m)->allowed && !target_of(e, m)->tried && !node_on(&e->vol, m) &&
-		    (!best || is_better(e, m, best)))
-			best = m;
-	return best;
+	for (i = 0; i < e->view.nr; i++)
+		if (e->targets[i].allowed && !e->targets[i].tried &&
+		    !node_on(&e->vol, &e->vol.cluster.all[i]) &&
+		    (best == NO_INDEX || is_better(&e->view, &wish, i, best)))
+			best = i;
+	return best == NO_INDEX ? NULL : &e->vol.cluster.all[best];
 }
 
 /* ---- the primary ---- */
@@ -270,6 +315,7 @@ static int begin_on(struct evacuation *e, struct move *move)
 {
 	struct target *target = target_of(e, move->to);
 	const char *role = move->witness ? "witness" : move->async ? "asynchronous copy" : "copy";
+	struct wish wish = wish_of(e);
 
 	target->tried = true;
 	if (check_fits(&e->vol, move->to, move_size(move) + target->planned))
@@ -278,7 +324,10 @@ static int begin_on(struct evacuation *e, struct move *move)
 			  move->to->name));
 	target->planned += e->dry_run ? move_size(move) : 0;
 	move->tag = textf("evacuates=%s", tag_value(e));
-	return !e->dry_run && move_begin(move);
+	if (!e->dry_run && move_begin(move))
+		return EXIT_REFUSED;
+	give_node(&e->view, &wish, (int)(move->to - e->vol.cluster.all));
+	return 0;
 }
 
 /* Leaves @move->to NULL if the machine has no node. */
@@ -324,17 +373,41 @@ static struct machine *find_begun(struct evacuation *e)
 	return NULL;
 }
 
-static int move_node(struct evacuation *e)
+/* Healing may be moving this very node already. */
+static int settle(struct evacuation *e)
+{
+	const json_t *entry = move_of(all_settings(&e->vol.cluster), e->vol.uuid);
+	const struct machine *to = cluster_locate(&e->vol.cluster, json_text(entry, "pool"));
+	const json_t *node = node_on(&e->vol, e->from);
+	bool moved = false;
+
+	if (!entry || e->dry_run || (!node && to != e->from))
+		return 0;
+	if (settle_move(&e->vol, to && target_of(e, to)->allowed ? node : NULL, NULL, &moved))
+		return EXIT_REFUSED;
+	if (moved)
+		json_object_set_new(e->entry, "to", json_string(to->name));
+	return 0;
+}
+
+/* Begins the move of the node, unless it has begun. With @waits, also completes it. */
+static int move_node(struct evacuation *e, bool waits)
 {
 	struct pooled *vol = &e->vol;
-	struct move move = { .vol = vol, .to = find_begun(e), .old = node_on(vol, e->from) };
+	struct move move = { .vol = vol };
 
+	if (!waits && move_of(all_settings(&vol->cluster), vol->uuid))
+		return 0;
+	if (settle(e))
+		return EXIT_REFUSED;
+	move.to = find_begun(e);
+	move.old = node_on(vol, e->from);
 	if (!move.to && begin(e, &move))
 		return EXIT_REFUSED;
 	if (!move.to)
 		return 0;
 	json_object_set_new(e->entry, "to", json_string(move.to->name));
-	if (e->dry_run)
+	if (e->dry_run || !waits)
 		return 0;
 	return move_complete(&move) || report_departures(vol) ||
 	       machine_run(&vol->cluster, move.to,
@@ -402,32 +475,69 @@ static bool is_concerned(struct evacuation *e)
 	return copy_on(vol, e->from) || running_on(vol, e->from);
 }
 
-static int evacuate_volume(struct evacuation *e)
+/* Works on entry @i. Unless it @waits, this only begins the move of the node. */
+static int evacuate_volume(struct evacuation *e, const json_t *entries, size_t i, bool waits)
 {
 	struct pooled *vol = &e->vol;
-	const json_t *copy = NULL;
 	const struct machine *m;
 
+	e->entry = json_array_get(entries, i);
+	e->ctx.args[0] = (char *)json_text(e->entry, "volume");
+	e->place = textf("[%zu/%zu]", i + 1, json_array_size(entries));
 	vol->uuid = json_text(e->entry, "uuid");
 	if (pooled_open_settled(vol, &e->ctx, NULL))
 		return EXIT_REFUSED;
 	if (!vol->primary && !is_concerned(e))
 		return 0;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		target_of(e, m)->tried = false;
-		copy = copy ?: copy_on(vol, m);
-	}
-	if (!copy)
-		return refuse("no pool that answers has a copy of volume %s", vol->name);
-	if (!json_is(copy, "owner", HOST_OWNER))
-		return refuse("volume %s belongs to %s. Move it there", vol->name,
-			      json_text(copy, "owner"));
-	vol->copy = json_text(copy, "name");
-	vol->key = json_text(copy, "key");
-	if (!vol->primary && start_stopped(e))
+	if (pooled_find_copy(vol) || (!vol->primary && start_stopped(e)))
 		return EXIT_REFUSED;
-	return vol->primary &&
-	       (check_services(e) || move_node(e) || detach(e) || check_nothing_left(e));
+	return vol->primary && (check_services(e) || move_node(e, waits) ||
+				(waits && (detach(e) || check_nothing_left(e))));
+}
+
+/* Returns how many volumes may copy at once. */
+static size_t count_slots(struct evacuation *e)
+{
+	size_t targets = 0;
+	int i;
+
+	for (i = 0; i < e->view.nr; i++)
+		targets += e->targets[i].allowed;
+	return targets * MAX_REBUILDS;
+}
+
+/* While one volume is awaited, the next ones copy already. Returns the names of those that fail. */
+static json_t *evacuate_all(struct evacuation *e, const json_t *entries)
+{
+	size_t nr = json_array_size(entries), begun = 0, i;
+	json_t *left = kept(json_array()), *entry;
+
+	json_array_foreach(entries, i, entry) {
+		for (; !e->dry_run && nr > 1 && begun < nr && begun < i + count_slots(e); begun++)
+			if (evacuate_volume(e, entries, begun, false))
+				json_object_set(e->entry, "moved", json_false());
+		if (!json_object_get(entry, "moved"))
+			json_object_set(entry, "moved",
+					json_boolean(!evacuate_volume(e, entries, i, true)));
+		if (!json_flag(entry, "moved"))
+			json_array_extend(left, WORDS(json_text(entry, "volume")));
+	}
+	return left;
+}
+
+/* Otherwise its empty pool would be the first choice for each new node. */
+static int mark_evacuated(struct evacuation *e)
+{
+	struct cluster *cluster = &e->vol.cluster;
+	json_t *changes = kept(json_object());
+
+	if (e->dry_run || !*e->from->pool)
+		return 0;
+	json_object_set(edit_setting(cluster, changes, machine_setting_id(cluster, e->from)),
+			"evacuated", json_true());
+	return store_settings(cluster, changes);
 }
 
 /* ---- the result ---- */
@@ -508,23 +618,16 @@ static int report(struct evacuation *e, json_t *entries, const json_t *left)
 
 int machine_evacuate(struct context *ctx)
 {
-	json_t *entries, *left = kept(json_array());
 	static struct evacuation e;
 	static char *args[2];
-	size_t i;
+	json_t *entries;
 
 	e.ctx = *ctx;
 	e.ctx.args = args;
 	e.dry_run = option(ctx, "dry-run");
 	if (inventory(&e, ctx->args[0]))
 		return EXIT_REFUSED;
-	entries = list_volumes(&e);
-	json_array_foreach(entries, i, e.entry) {
-		args[0] = (char *)json_text(e.entry, "volume");
-		e.place = textf("[%zu/%zu]", i + 1, json_array_size(entries));
-		json_object_set_new(e.entry, "moved", json_boolean(!evacuate_volume(&e)));
-		if (!json_flag(e.entry, "moved"))
-			json_array_extend(left, WORDS(args[0]));
-	}
-	return report(&e, entries, left);
+	entries = by_urgency(&e, list_volumes(&e));
+	mark_evacuated(&e);
+	return report(&e, entries, evacuate_all(&e, entries));
 }

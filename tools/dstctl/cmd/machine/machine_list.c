@@ -3,9 +3,12 @@
  * dstctl machine list: the pools of all machines, their volumes, and their problems.
  */
 #include <errno.h>
+#include <glob.h>
 #include <string.h>
 
 #include "cmd/pooled.h"
+
+#define MANY_VOLUMES	10	/* more get a summary in place of the table */
 
 static const char *const health_names[] = { "healthy", "degraded", "down" };
 
@@ -13,6 +16,22 @@ static bool is_in_pools(const json_t *volume, const json_t *pool)
 {
 	return pool_node_of(volume) ||
 	       json_find(json_object_get(pool, "copies"), "uuid", json_text(volume, "uuid"));
+}
+
+/* Returns an object with a key for each volume that has services here, even if it does not run. */
+static json_t *volumes_with_services(void)
+{
+	json_t *names = json_object();
+	glob_t found;
+	size_t i;
+
+	if (glob(SERVICES_FOLDER "/*", 0, NULL, &found))
+		return names;
+	for (i = 0; i < found.gl_pathc; i++)
+		if (json_array_size(kept(services_of(basename(found.gl_pathv[i])))))
+			json_object_set(names, basename(found.gl_pathv[i]), json_true());
+	globfree(&found);
+	return names;
 }
 
 /* This is a step of "pool serve", so it leaves out the volumes that are not in pools. */
@@ -27,7 +46,8 @@ static int print_own_status(const struct context *ctx)
 	for (i = json_array_size(volumes); i--;)
 		if (!is_in_pools(json_array_get(volumes, i), pool))
 			json_array_remove(volumes, i);
-	return print_json(json_pack("{s:o*, s:O}", "pool", pool, "volumes", volumes));
+	return print_json(json_pack("{s:o*, s:O, s:o}", "pool", pool, "volumes", volumes,
+				    "services", volumes_with_services()));
 }
 
 static void worsen(json_t *entry, enum health health)
@@ -41,7 +61,11 @@ static void take_problems(json_t *machine, const json_t *entry)
 	json_t *problem;
 	size_t i;
 
-	worsen(machine, health_of(entry));
+	/* The machine of a mere copy is not down because the primary is. */
+	worsen(machine, json_flag(entry, "copy_unused") ? DEGRADED : health_of(entry));
+	if (*json_text(entry, "healing"))
+		add_problem(json_object_get(entry, "problems"), "healing", "healing %s",
+			    json_text(entry, "healing"));
 	json_array_foreach(json_object_get(entry, "problems"), i, problem) {
 		json_object_set(problem, "of", json_object_get(entry, "name"));
 		json_array_append(json_object_get(machine, "problems"), problem);
@@ -93,6 +117,7 @@ static void check_services(struct cluster *cluster, json_t *volume)
 static json_t *machine_json(struct cluster *cluster, const struct machine *m, const json_t *notes)
 {
 	json_t *pool = kept(json_copy(json_object_get(m->result, "pool"))), *entry, *item;
+	const json_t *own = setting(cluster, machine_setting_id(cluster, m));
 	uint64_t pending = 0;
 	size_t i;
 
@@ -105,6 +130,9 @@ static json_t *machine_json(struct cluster *cluster, const struct machine *m, co
 			  "copies", number_json(json_array_size(json_object_get(pool, "copies"))),
 			  "pending", number_json(pending), "pool", pool, "problems");
 	json_object_del(pool, "copies");
+	json_object_update_new(entry, json_pack("{s:s, s:b, s:b}", "zone", json_text(own, "zone"),
+						"maintenance", json_flag(own, "maintenance"),
+						"evacuated", json_flag(own, "evacuated")));
 	if (pool)
 		take_problems(entry, pool);
 	else
@@ -123,40 +151,72 @@ static json_t *machine_json(struct cluster *cluster, const struct machine *m, co
 }
 
 /* Finds or adds the entry of a volume. It is "down" until a primary reports its health. */
-static json_t *volume_entry(json_t *volumes, const char *name, const char *uuid)
+static json_t *volume_entry(json_t *by_uuid, const char *name, const char *uuid)
 {
-	size_t i = 0;
-
-	while (i < json_array_size(volumes) &&
-	       strcmp(json_text(json_array_get(volumes, i), "name"), name) <= 0)
-		i++;
-	if (!json_find(volumes, "uuid", uuid))
-		json_array_insert_new(volumes, i,
-				      json_pack("{s:s, s:s, s:s, s:[], s:[]}", "name", name, "uuid",
-						uuid, "health", "down", "copies", "witnesses"));
-	return json_find(volumes, "uuid", uuid);
+	if (!json_object_get(by_uuid, uuid))
+		json_object_set_new(by_uuid, uuid,
+				    json_pack("{s:s, s:s, s:s, s:[], s:[]}", "name", name,
+					      "uuid", uuid, "health", "down", "copies",
+					      "witnesses"));
+	return json_object_get(by_uuid, uuid);
 }
 
-static void add_volumes(json_t *volumes, const struct machine *m)
+static void add_holder(json_t *entry, bool witness, const struct machine *m)
+{
+	json_array_extend(json_object_get(entry, witness ? "witnesses" : "copies"), WORDS(m->name));
+}
+
+/* A machine that is away, or has lost its pool, does not list its nodes itself. */
+static void add_silent_holders(struct cluster *cluster, json_t *entry, const json_t *volume,
+			       const struct machine *primary)
+{
+	const struct machine *m;
+	const json_t *node;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		if (json_object_get(json_object_get(m->result, "pool"), "copies"))
+			continue;
+		node = machine_node(m, volume, m == primary);
+		if (node)
+			add_holder(entry, json_flag(node, "witness"), m);
+	}
+}
+
+static void add_volumes(struct cluster *cluster, json_t *by_uuid, const struct machine *m)
 {
 	json_t *item, *entry;
 	size_t i;
 
-	json_array_foreach(json_object_get(json_object_get(m->result, "pool"), "copies"), i, item) {
-		if (!json_is(item, "owner", HOST_OWNER))
-			continue;
-		entry = volume_entry(volumes, json_text(item, "volume"), json_text(item, "uuid"));
-		json_array_extend(json_object_get(entry, json_is(item, "role", "data") ?
-						  "copies" : "witnesses"), WORDS(m->name));
-	}
+	json_array_foreach(json_object_get(json_object_get(m->result, "pool"), "copies"), i, item)
+		if (json_is(item, "owner", HOST_OWNER))
+			add_holder(volume_entry(by_uuid, json_text(item, "volume"),
+						json_text(item, "uuid")),
+				   !json_is(item, "role", "data"), m);
 	json_array_foreach(json_object_get(m->result, "volumes"), i, item) {
 		if (json_is(item, "state", "stopped") || !is_primary_status(item))
 			continue;
-		entry = volume_entry(volumes, json_text(item, "name"), json_text(item, "uuid"));
+		entry = volume_entry(by_uuid, json_text(item, "name"), json_text(item, "uuid"));
 		json_object_set_new(entry, "primary", json_string(m->name));
 		json_object_set(entry, "size", json_object_get(item, "size"));
 		json_object_set(entry, "health", json_object_get(item, "health"));
+		add_silent_holders(cluster, entry, item, m);
 	}
+}
+
+static json_t *by_name(json_t *by_uuid)
+{
+	json_t *volumes = kept(json_array()), *entry;
+	const char *uuid;
+	size_t i;
+
+	json_object_foreach(by_uuid, uuid, entry) {
+		for (i = json_array_size(volumes); i; i--)
+			if (strcmp(json_text(json_array_get(volumes, i - 1), "name"),
+				   json_text(entry, "name")) <= 0)
+				break;
+		json_array_insert(volumes, i, entry);
+	}
+	return volumes;
 }
 
 /* No primary was found. If no machine reports it missing, it runs on one that was not asked. */
@@ -188,11 +248,15 @@ static void size_cell(struct table *table, const json_t *json, const char *key)
 
 static void print_machines(const json_t *machines)
 {
-	struct table *table = table_new("MACHINE", "ADDRESS", "HEALTH", "SIZE", "FILLED", "ROOM",
-					"COPIES", "PENDING", NULL);
+	bool has_zones = false;
 	const json_t *m, *pool;
+	struct table *table;
 	size_t i;
 
+	json_array_foreach(machines, i, m)
+		has_zones |= !!*json_text(m, "zone");
+	table = table_new("MACHINE", "ADDRESS", "HEALTH", "SIZE", "FILLED", "ROOM", "COPIES",
+			  "PENDING", has_zones ? "ZONE" : NULL, NULL);
 	json_array_foreach(machines, i, m) {
 		pool = json_object_get(m, "pool");
 		text_cell(table, json_text(m, "name"));
@@ -204,6 +268,8 @@ static void print_machines(const json_t *machines)
 		size_cell(table, pool, "free");
 		text_cell(table, pool ? textf("%ju", (uintmax_t)json_number(m, "copies")) : "");
 		table_cell(table, "%ju", (uintmax_t)json_number(m, "pending"));
+		if (has_zones)
+			text_cell(table, json_text(m, "zone"));
 	}
 	table_print(table);
 }
@@ -228,34 +294,105 @@ static void print_volumes(const json_t *volumes)
 	table_print(table);
 }
 
-static void print_problems(const json_t *machine)
+static void print_volume_summary(const json_t *volumes)
 {
-	const char *last = NULL, *of;
-	const json_t *problem;
+	const json_t *kinds = WORDS("healthy", "degraded", "down", "unknown"), *volume;
+	json_t *names;
+	size_t count, i, k;
+
+	putchar('\n');
+	for (k = 0; word_at(kinds, k); k++) {
+		names = kept(json_array());
+		count = 0;
+		json_array_foreach(volumes, i, volume)
+			if (json_is(volume, "health", word_at(kinds, k)) &&
+			    count++ < MANY_VOLUMES / 2)
+				json_array_append(names, json_object_get(volume, "name"));
+		if (count)
+			printf("%zu of %zu volumes: %s (%s%s)\n", count, i, word_at(kinds, k),
+			       join(names, ", "), count > json_array_size(names) ? ", ..." : "");
+	}
+}
+
+static void print_settings(const json_t *machines, const json_t *settings)
+{
+	const json_t *m;
 	size_t i;
+
+	json_array_foreach(machines, i, m) {
+		if (json_flag(m, "maintenance"))
+			printf("%s is in maintenance, so its nodes are not rebuilt elsewhere\n",
+			       json_text(m, "name"));
+		if (json_flag(m, "evacuated"))
+			printf("%s was evacuated, and gets no new nodes until '%s %s'\n",
+			       json_text(m, "name"), "dstctl machine add", json_text(m, "name"));
+	}
+	if (!json_flag(settings, "heal"))
+		puts("Healing is off");
+	else if (json_number(settings, "heal_after") != HEAL_AFTER)
+		printf("Healing begins after %ju s\n",
+		       (uintmax_t)json_number(settings, "heal_after"));
+}
+
+/*
+ * One fault shows in each volume that it affects, and on each of their machines. So with @counts,
+ * which has a number for each code, only the first problem of a kind is printed. Returns how many
+ * were left out.
+ */
+static size_t print_problems(const json_t *machine, json_t *counts)
+{
+	const char *last = NULL, *of, *code;
+	const json_t *problem;
+	size_t hidden = 0, i;
 
 	json_array_foreach(json_object_get(machine, "problems"), i, problem) {
 		of = json_text(problem, "of");
+		code = json_text(problem, "code");
+		json_object_set_new(counts, code, number_json(json_number(counts, code) + 1));
+		if (*of && strncmp(code, "pool-", strlen("pool-")) &&
+		    json_number(counts, code) > 1) {
+			hidden++;
+			continue;
+		}
 		if (!last || strcmp(last, of))
 			printf("\n%s%s%s:\n", of, *of ? " on " : "", json_text(machine, "name"));
 		last = of;
 		print_problem(stdout, problem, standard_terminal().columns);
 	}
+	return hidden;
 }
 
-static int report(const struct context *ctx, json_t *machines, json_t *volumes)
+static void print_list_text(const json_t *machines, const json_t *volumes, const json_t *settings,
+			    bool brief)
 {
+	json_t *counts = brief ? kept(json_object()) : NULL;
 	const json_t *machine;
-	size_t i;
+	size_t hidden = 0, i;
 
-	if (ctx->json) {
-		print_json(json_pack("{s:O, s:O}", "machines", machines, "volumes", volumes));
-	} else {
-		print_machines(machines);
+	print_machines(machines);
+	print_settings(machines, settings);
+	if (brief)
+		print_volume_summary(volumes);
+	else
 		print_volumes(volumes);
-		json_array_foreach(machines, i, machine)
-			print_problems(machine);
-	}
+	json_array_foreach(machines, i, machine)
+		hidden += print_problems(machine, counts);
+	if (hidden)
+		printf("\n%zu more problems of these kinds. --full lists all\n", hidden);
+}
+
+static int report(const struct context *ctx, json_t *machines, json_t *volumes, const json_t *entry)
+{
+	uint64_t after = json_number(entry, "heal_after") ?: HEAL_AFTER;
+	json_t *settings = kept(json_pack("{s:b, s:o}", "heal", !is_off(entry, "heal"),
+					  "heal_after", number_json(after)));
+
+	if (ctx->json)
+		print_json(json_pack("{s:O, s:O, s:O}", "machines", machines, "volumes", volumes,
+				     "settings", settings));
+	else
+		print_list_text(machines, volumes, settings,
+				json_array_size(volumes) > MANY_VOLUMES && !option(ctx, "full"));
 	if (json_find(machines, "health", "down") || json_find(volumes, "health", "down"))
 		return EXIT_DOWN;
 	return json_find(machines, "health", "degraded") ||
@@ -265,29 +402,28 @@ static int report(const struct context *ctx, json_t *machines, json_t *volumes)
 
 int machine_list(struct context *ctx)
 {
-	json_t *machines = kept(json_array()), *volumes = kept(json_array()), *notes, *volume;
+	json_t *machines = kept(json_array()), *by_uuid = kept(json_object());
+	json_t *notes, *volumes, *volume;
 	static struct cluster cluster;
 	struct machine *m;
 	size_t i;
 
 	if (option(ctx, "local"))
 		return print_own_status(ctx);
-	if (cluster_reach(&cluster, split(option(ctx, "on"), ",")) || cluster_reach_all(&cluster))
+	if (cluster_reach(&cluster, machines_in(ctx, "on")) || cluster_reach_all(&cluster))
 		return EXIT_REFUSED;
 	share_hints(&cluster, NULL);
+	share_settings(&cluster);
 	notes = cluster_notes(&cluster);
-	for (m = cluster.all; m < cluster_end(&cluster); m++)
-		if (!m->away)
-			machine_ask(m, WORDS("machine", "list", "--local"));
-	cluster_wait(&cluster);
+	ask_for_statuses(&cluster);
 	for (m = cluster.all; m < cluster_end(&cluster); m++) {
-		m->result = json_is_object(m->result) ? m->result : NULL;
-		add_volumes(volumes, m);
+		add_volumes(&cluster, by_uuid, m);
 		json_array_append_new(machines, machine_json(&cluster, m, notes));
 	}
+	volumes = by_name(by_uuid);
 	json_array_foreach(volumes, i, volume)
 		assess_unseen(&cluster, volume);
 	if (!json_array_size(machines))
 		return refuse_with(ENOENT, "this machine knows no pool. Name a machine with --on");
-	return report(ctx, machines, volumes);
+	return report(ctx, machines, volumes, setting(&cluster, "cluster"));
 }

@@ -175,20 +175,23 @@ int pooled_replace(struct context *ctx)
 	static struct pooled vol;
 	struct move move = { .vol = &vol };
 	uint64_t number = 0;
-	bool had_failover;
+	bool had_failover, moved;
 
 	if (ctx->nargs > 2 || option(ctx, "overwrite") || option(ctx, "dry-run"))
 		return usage_error(ctx, "--on takes no NODE, --overwrite or --dry-run");
 	if (ctx->args[1] && !take_number(ctx, &number))
 		return EXIT_USAGE;
-	vol.cluster.searches = true;
 	if (reach_departures(&vol, ctx->args[0]) ||
 	    pooled_open(&vol, ctx, WORDS(option(ctx, "on"))) || check_runs(&vol))
 		return EXIT_REFUSED;
 	move.to = cluster_find(&vol.cluster, option(ctx, "on"));
 	had_failover = can_fail_over(vol.volume);
-	if ((ctx->args[1] ? begin_replacement(&move, number) : begin_addition(&move)) ||
-	    move_complete(&move) || (ctx->args[1] && report_rest(&vol)))
+	if (settle_move(&vol, ctx->args[1] ? json_node(vol.volume, number) : NULL, move.to, &moved))
+		return EXIT_REFUSED;
+	if (!moved && ((ctx->args[1] ? begin_replacement(&move, number) : begin_addition(&move)) ||
+		       move_complete(&move)))
+		return EXIT_REFUSED;
+	if (ctx->args[1] && report_rest(&vol))
 		return EXIT_REFUSED;
 	if (had_failover && move.witness)
 		await_standby(&vol);

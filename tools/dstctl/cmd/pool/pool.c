@@ -252,8 +252,8 @@ int pool_show(struct context *ctx)
 		if (!volume && dst_handle__errno(ctx->dst) != ENOENT)
 			return refused(ctx);
 	}
-	return print_json(json_pack("{s:O*, s:s*, s:O, s:O, s:O*}", "pool",
+	return print_json(json_pack("{s:O*, s:s*, s:O, s:O, s:O*, s:o*}", "pool",
 				    pool.error ? NULL : pool_json(&pool), "error", pool.error,
 				    "copies", copies, "snapshots", snapshots_of(&pool, name),
-				    "volume", volume));
+				    "volume", volume, "services", name ? services_of(name) : NULL));
 }

@@ -28,7 +28,8 @@ static bool volume_of_copy(const json_t *copy, json_t **volume)
 	readable = disk_start && disk_start->readable;
 	if (readable && disk_start->is_newer)
 		warn("warning: the copy %s needs a newer DST, and starts no volume", name);
-	if (readable && disk_start->is_node && runs_here(&disk_start->super))
+	if (readable && disk_start->is_node && runs_here(&disk_start->super) &&
+	    !lacks_services(copy))
 		*volume = json_pack("{s:s, s:o, s:s, s:b, s:[{s:o, s:o}]}",
 				    "name", json_text(copy, "volume"),
 				    "uuid", uuid_json(disk_start->super.volume),

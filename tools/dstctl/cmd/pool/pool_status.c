@@ -79,6 +79,30 @@ static json_t *add_no_primary(json_t *problems, const json_t *copy, const struct
 			   "that machine or its pool", json_text(copy, "volume"));
 }
 
+/* Returns true if healing has put a copy here that must not stand by yet. */
+bool lacks_services(const json_t *copy)
+{
+	json_t *units = json_is(copy, NEEDS_SERVICES, "yes") ?
+			services_of(json_text(copy, "volume")) : NULL;
+	bool lacks = units && !json_array_size(units);
+
+	json_decref(units);
+	return lacks;
+}
+
+static json_t *add_no_services(json_t *problems, const json_t *copy)
+{
+	const char *volume = json_text(copy, "volume");
+	json_t *problem;
+
+	problem = add_problem(problems, "services-missing",
+			      "this machine has a copy of volume %s, but lacks its services, so it does not stand by. The copy moves on when a machine with the services is well. To stand by here, prepare the units, and run",
+			      volume);
+	add_command(problem, "dstctl volume attach %s", volume);
+	add_command(problem, "dstctl volume services %s UNIT...", volume);
+	return problem;
+}
+
 /* Returns a new problem if the copy of a volume that does not run here has one. */
 static json_t *add_idle(const struct context *ctx, json_t *problems, const json_t *copy,
 			const struct disk_start *disk_start)
@@ -100,7 +124,9 @@ static json_t *add_idle(const struct context *ctx, json_t *problems, const json_
 				   disk_start->readable ? "has no valid superblock" :
 				   "can't be read",
 				   "See the kernel's log, and the status on the volume's other machines");
-	else if (runs_here(&disk_start->super))
+	else if (lacks_services(copy) && has_writer(ctx, copy))
+		return add_no_services(problems, copy);
+	else if (runs_here(&disk_start->super) && !lacks_services(copy))
 		problem = add_problem(problems, "not-running",
 				      "its copy %s is in the pool, but it does not run. To start it",
 				      name);
@@ -135,7 +161,8 @@ static json_t *add_replaced(const struct context *ctx, json_t *problems, const j
 static bool counts_as_down(const struct context *ctx, const json_t *copy,
 			   const struct disk_start *disk_start)
 {
-	if (disk_start && disk_start->is_node && runs_here(&disk_start->super))
+	if (disk_start && disk_start->is_node && runs_here(&disk_start->super) &&
+	    !lacks_services(copy))
 		return true;
 	return !json_is(copy, "state", "new") && !has_writer(ctx, copy);
 }

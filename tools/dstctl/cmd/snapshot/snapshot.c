@@ -12,7 +12,7 @@ static struct cluster cluster;
 static int reach(const struct context *ctx)
 {
 	cluster.reads_only = !has_word(WORDS("delete", "rename"), ctx->command->verb);
-	return reach_snapshots(&cluster, ctx->args[0], split(option(ctx, "on"), ","));
+	return reach_snapshots(&cluster, ctx->args[0], machines_in(ctx, "on"));
 }
 
 /* Returns the snapshot of the first two arguments, or NULL after an error. */

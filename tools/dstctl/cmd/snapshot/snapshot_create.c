@@ -58,7 +58,7 @@ int await_resume(struct pooled *vol)
 			return EXIT_REFUSED;
 		vol->volume = vol->primary->result;
 	}
-	return 0;
+	return await_given_up(vol);
 }
 
 /* Returns true if a machine has all data in sync, or shards. */
@@ -238,7 +238,7 @@ int snapshot_create(struct context *ctx)
 	if (!option_number(ctx, "for", 1, MAX_QUIESCE_SECONDS, &seconds))
 		return EXIT_USAGE;
 	if (check_snapshot_name(t.name) ||
-	    reach_snapshots(cluster, ctx->args[0], split(option(ctx, "on"), ",")) ||
+	    reach_snapshots(cluster, ctx->args[0], machines_in(ctx, "on")) ||
 	    pooled_read(&t.vol, ctx) || check_name_is_free(&t) || check_runs(&t.vol) ||
 	    check_no_rollback(cluster, ctx->args[0], NULL) || await_resume(&t.vol) ||
 	    choose_holders(&t))

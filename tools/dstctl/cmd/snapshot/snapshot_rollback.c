@@ -25,7 +25,7 @@ static int open_volume(struct rollback *r, const struct context *ctx)
 {
 	struct pooled *vol = r->vol;
 
-	if (reach_snapshots(&vol->cluster, ctx->args[0], split(option(ctx, "on"), ",")) ||
+	if (reach_snapshots(&vol->cluster, ctx->args[0], machines_in(ctx, "on")) ||
 	    pooled_read(vol, ctx))
 		return EXIT_REFUSED;
 	if (!vol->uuid && ctx->nargs > 1 && json_array_size(all_snapshots(&vol->cluster)))

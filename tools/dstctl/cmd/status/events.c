@@ -6,63 +6,80 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "cluster/journal.h"
 #include "cmd/cmd.h"
+
+#define MOVES_MS	2000	/* between two looks at the events of moves */
 
 struct watch {
 	const struct context *ctx;
 	uint64_t left;		/* events until the end; 0: no limit */
+	long position;		/* for read_moves() */
 	bool done;
 };
 
-static void print_text(const struct dst_event_info *info)
+static void print_text(const json_t *event)
 {
-	time_t seconds = (time_t)(info->time_ns / 1000000000);
-	char stamp[32], node[16] = "";
+	const char *old = json_text(event, "old"), *reason = json_text(event, "reason");
+	uint64_t ns = json_number(event, "time_ns");
+	time_t seconds = (time_t)(ns / 1000000000);
+	char stamp[32], node[24] = "";
 	struct tm tm;
 
 	localtime_r(&seconds, &tm);
 	strftime(stamp, sizeof(stamp), "%F %T", &tm);
-	if (info->has_node)
-		snprintf(node, sizeof(node), "/%u", info->node);
-	printf("%s.%03u %s %s%s %s%s%s%s%s\n", stamp,
-	       (unsigned int)(info->time_ns / 1000000 % 1000), dst_event_kind__name(info->kind),
-	       info->name, node, info->old_state, *info->old_state ? " -> " : "", info->new_state,
-	       *info->reason ? ": " : "", info->reason);
+	if (json_is_integer(json_object_get(event, "node")))
+		snprintf(node, sizeof(node), "/%ju", (uintmax_t)json_number(event, "node"));
+	printf("%s.%03u %s %s%s %s%s%s%s%s\n", stamp, (unsigned int)(ns / 1000000 % 1000),
+	       json_text(event, "kind"), json_text(event, "name"), node, old, *old ? " -> " : "",
+	       json_text(event, "new"), *reason ? ": " : "", reason);
 }
 
-static int print_event(const struct dst_event_info *info, void *arg)
+static void print_event(struct watch *watch, const json_t *event)
 {
-	struct watch *watch = arg;
-	json_t *json;
-
 	if (watch->ctx->json) {
-		json = event_fields(info);
-		json_dumpf(json, stdout, JSON_COMPACT);
+		json_dumpf(event, stdout, JSON_COMPACT);
 		putchar('\n');
-		json_decref(json);
 	} else {
-		print_text(info);
+		print_text(event);
 	}
 	if (watch->left && !--watch->left)
 		watch->done = true;
 	/* It is no error if the reader of the output has exited. */
 	if (fflush(stdout))
 		watch->done = true;
+}
+
+static int print_module_event(const struct dst_event_info *info, void *arg)
+{
+	json_t *event = event_fields(info);
+	struct watch *watch = arg;
+
+	print_event(watch, event);
+	json_decref(event);
 	return watch->done;
+}
+
+static void print_moves(struct watch *watch)
+{
+	json_t *events = read_moves(&watch->position), *event;
+	size_t i;
+
+	json_array_foreach(events, i, event)
+		if (!watch->done)
+			print_event(watch, event);
+	json_decref(events);
 }
 
 static int watch_events(struct watch *watch, struct dst_events *listener, int64_t end)
 {
 	int wait, err;
 
-	while (!watch->done) {
-		wait = -1;
-		if (end) {
-			if (now_ms() >= end)
-				break;
-			wait = (int)(end - now_ms()) + 1;
-		}
-		err = dst_events__wait(listener, wait, print_event, watch);
+	for (print_moves(watch); !watch->done; print_moves(watch)) {
+		if (end && now_ms() >= end)
+			break;
+		wait = end && end - now_ms() < MOVES_MS ? (int)(end - now_ms()) + 1 : MOVES_MS;
+		err = dst_events__wait(listener, wait, print_module_event, watch);
 		if (err == -ENOBUFS)
 			refused(watch->ctx);
 		else if (err < 0 && err != -EINTR && err != -ECANCELED)
@@ -75,7 +92,7 @@ static int watch_events(struct watch *watch, struct dst_events *listener, int64_
 
 int show_events(struct context *ctx)
 {
-	struct watch watch = { .ctx = ctx };
+	struct watch watch = { .ctx = ctx, .position = -1 };
 	struct dst_events *listener;
 	uint64_t timeout = 0;
 	int status;

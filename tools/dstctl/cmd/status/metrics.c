@@ -76,6 +76,7 @@ static const struct metric volume_metrics[] = {
 	       "Data that has two copies, or too many shards, on one of several machines"),
 	METRIC("unready_copies", "unready_copies",
 	       "1 if its copy in the pool here is unfinished, or has not started it"),
+	METRIC("healing_waits", "healing_waits", "1 if its lost node can't be rebuilt now"),
 	METRIC("copy_unused", "copy_unused", "1 if no primary uses its copy in this pool"),
 	METRIC("has_primary", "has_primary", "1 if this or another machine is its primary"),
 	METRIC("held_requests", "held", "Requests that wait for a quorum, an extent or a resume"),

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cluster/journal.h"
 #include "cmd/cmd.h"
 
 #define POLL_MS		10000
@@ -30,6 +31,7 @@
  * @ctx:	the command line
  * @delay_ms:	how long a problem must last that may end by itself
  * @repeat_ms:	after which an alert is reported again
+ * @moves:	the position for read_moves()
  * @volumes:	by uuid: an object with "alerts", "links", "disks", "remind_at" and "retry_at". The
  *		alerts are by name, each with "event", "due_at" and "told". "remind_at" is 0 until a
  *		report. The links and the disks are by address: is_flapping(), has_new_damage()
@@ -38,6 +40,7 @@ struct monitor {
 	const struct context *ctx;
 	int64_t delay_ms;
 	int64_t repeat_ms;
+	long moves;
 	json_t *volumes;
 };
 
@@ -355,6 +358,23 @@ static void load_shipped_policy(const struct context *ctx, const char *name)
 		dst_policy__load(ctx->dst, name, NULL);
 }
 
+/* The operator must learn that a copy is on another machine now, even if all is healthy again. */
+static void report_moves(struct monitor *monitor)
+{
+	json_t *events = read_moves(&monitor->moves), *event;
+	char summary[MESSAGE_SIZE];
+	size_t i;
+
+	json_array_foreach(events, i, event) {
+		snprintf(summary, sizeof(summary), "volume %s: %s", json_text(event, "name"),
+			 json_text(event, "reason"));
+		if (json_is(event, "new", "begun"))
+			report(monitor->ctx, "node-rebuild", json_text(event, "name"), summary,
+			       summary);
+	}
+	json_decref(events);
+}
+
 /* Forgets the volumes that are gone. Returns an exit status. */
 static int check_volumes(struct monitor *monitor)
 {
@@ -365,6 +385,7 @@ static int check_volumes(struct monitor *monitor)
 
 	if (!volumes)
 		return refused(monitor->ctx);
+	report_moves(monitor);
 	relocate_hosts(volumes);
 	json_array_append_new(volumes, pool_status(monitor->ctx, volumes, NULL));
 	states = json_object();
@@ -408,7 +429,7 @@ static void wait_for_event(const struct context *ctx, struct dst_events **events
 
 int run_monitor(struct context *ctx)
 {
-	struct monitor monitor = { .ctx = ctx };
+	struct monitor monitor = { .ctx = ctx, .moves = -1 };
 	struct dst_events *events = NULL;
 	uint64_t delay = 60, repeat = 86400;
 	int status;

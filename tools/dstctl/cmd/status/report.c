@@ -5,8 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cluster/journal.h"
 #include "cmd/config/config.h"
-#include "pool/pool.h"
+#include "remote/remote.h"
 #include "show/rollback.h"
 
 struct report {
@@ -214,6 +215,19 @@ static void add_missing(const struct context *ctx, json_t *volumes, const char *
 	json_decref(config);
 }
 
+static void add_cluster(json_t *volumes)
+{
+	json_t *file = load_json(CLUSTER_FILE), *volume;
+	size_t i;
+
+	if (!file)
+		return;
+	json_array_foreach(volumes, i, volume)
+		name_machines(volume, file);
+	add_healing(volumes);
+	json_decref(file);
+}
+
 /* Like running_status(). A volume that was saved for the next boot, but does not run, is down. */
 json_t *full_status(const struct context *ctx, const char *name)
 {
@@ -225,6 +239,7 @@ json_t *full_status(const struct context *ctx, const char *name)
 		return NULL;
 	if (err)
 		volumes = json_array();
+	add_cluster(volumes);
 	add_missing(ctx, volumes, name);
 	if (!err || !name || json_array_size(volumes))
 		return volumes;

@@ -155,8 +155,8 @@ static int make_plan(struct failback *f, const struct context *ctx)
 	bool known = plan_from_tag(f) || plan_as_before(f);
 
 	if (option(ctx, "on")) {
-		f->on = split(option(ctx, "on"), ",");
-		f->witnesses = split(option(ctx, "witness-on"), ",");
+		f->on = machines_in(ctx, "on");
+		f->witnesses = machines_in(ctx, "witness-on");
 	}
 	if (option(ctx, "failover"))
 		parse_number(option(ctx, "failover"), &f->failover);
@@ -396,11 +396,11 @@ static int bring_back(struct failback *f, const struct context *ctx)
 /* Both sites may run the volume, so this can't use pooled_open(). */
 static int open_both_sites(struct failback *f, const struct context *ctx)
 {
-	json_t *names = split(option(ctx, "on"), ",");
+	json_t *names = machines_in(ctx, "on");
 	struct cluster *cluster = &f->vol.cluster;
 	struct pooled *vol = &f->vol;
 
-	json_array_extend(names, split(option(ctx, "witness-on"), ","));
+	json_array_extend(names, machines_in(ctx, "witness-on"));
 	vol->name = ctx->args[0];
 	cluster->also = option(ctx, "replaces");
 	if ((cluster->also && check_volume_name(cluster->also)) || cluster_reach(cluster, names) ||

@@ -20,13 +20,22 @@ bool goes_to_pools(const struct context *ctx)
 	return !volume || pool_node_of(volume);
 }
 
+/* Any other "volume demote" means this machine: a script may run it before a reboot. */
+static bool names_successor(const struct context *ctx)
+{
+	return !strcmp(ctx->command->verb, "demote") && option(ctx, "to") && !option(ctx, "all") &&
+	       !option(ctx, "force") && !option(ctx, "failed");
+}
+
 /* Returns true if forward_to_primary() should run the command. */
 bool needs_other_machine(const struct context *ctx)
 {
 	const struct command *command = ctx->command;
 
-	return command->verb && ctx->nargs && !option(ctx, "name") && !getenv(STEP_VARIABLE) &&
-	       has_word(split(FORWARDED, ","), textf("%s %s", command->object, command->verb)) &&
+	return command->verb && ctx->nargs && !option(ctx, "name") && !option(ctx, "heal") &&
+	       !getenv(STEP_VARIABLE) &&
+	       (has_word(split(FORWARDED, ","), textf("%s %s", command->object, command->verb)) ||
+		names_successor(ctx)) &&
 	       path_exists(CLUSTER_FILE) && goes_to_pools(ctx) &&
 	       !is_primary_status(json_array_get(kept(running_status(ctx, ctx->args[0])), 0));
 }
@@ -43,8 +52,10 @@ int forward_to_primary(struct context *ctx)
 		return EXIT_REFUSED;
 	json_array_extend(command, word_list((const char *const *)ctx->args));
 	json_array_extend(command, WORDS(sets ? "--local" : NULL));
-	machine_request(vol.primary, json_pack("{s:O, s:b}", "run", pass_options(ctx, command, ""),
-					       "text", !ctx->json));
+	if (names_successor(ctx))
+		json_array_extend(command, WORDS("--to", host_name_of(option(ctx, "to"))));
+	pass_options(ctx, command, "to");
+	machine_request(vol.primary, json_pack("{s:O, s:b}", "run", command, "text", !ctx->json));
 	status = cluster_wait(&vol.cluster);
 	if (json_is_string(vol.primary->result))
 		fputs(json_string_value(vol.primary->result), stdout);

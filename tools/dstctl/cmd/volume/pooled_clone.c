@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cmd/snapshot/snapshots.h"
 
@@ -55,14 +56,68 @@ static const char *request_of(const struct cloning *c)
 		     shared_word(c) ? textf(":%s", option(c->vol.ctx, "failover")) : "");
 }
 
-/* Without --on, each machine that has the snapshot and answers gets a copy. */
+/*
+ * Returns the machines for as many copies as the snapshot has @holders. A copy on another machine
+ * must be filled over the network, so it goes there only if that pool is much emptier.
+ */
+static json_t *spread_copies(struct cloning *c, const char *name, json_t *holders,
+			     const json_t *witnesses)
+{
+	static struct placement p;
+	static struct survey s;
+	const json_t *earlier;
+	const struct machine *m;
+	json_t *names;
+	size_t i;
+
+	if (lvm_number(c->snapshot, "data_shards") || json_array_size(holders) < 2 ||
+	    json_array_size(known_pools(&c->vol.cluster)) <= json_array_size(holders) ||
+	    survey_take(&s, NULL))
+		return holders;
+	p.copies = (int)json_array_size(holders);
+	p.copy_bytes = json_number(c->snapshot, "size");
+	for (i = 0; word_at(holders, i); i++) {
+		m = cluster_find(&c->vol.cluster, word_at(holders, i));
+		m = cluster_locate(&s.cluster, m->pool);
+		if (!m)
+			return holders;
+		p.wish.marks[m - s.cluster.all] = MARK_SNAPSHOT |
+						  (m == s.cluster.all ? MARK_HERE : 0);
+		p.wish.block_size = MAX(p.wish.block_size,
+					s.view.machines[m - s.cluster.all].block_size);
+	}
+	for (i = 0; word_at(witnesses, i); i++) {
+		m = cluster_locate(&s.cluster, word_at(witnesses, i));
+		if (m)
+			p.wish.marks[m - s.cluster.all] |= MARK_WITNESS;
+	}
+	earlier = earlier_machines(&s, name);
+	names = earlier ? kept(json_copy((json_t *)earlier)) :
+		place_volume(&s.view, &p) ? chosen_names(&s, &p) : holders;
+	while (json_array_size(names) > (size_t)p.copies)
+		json_array_remove(names, (size_t)p.copies);
+	survey_end(&s);
+	for (i = 0; word_at(names, i) && has_word(holders, word_at(names, i)); i++)
+		;
+	return i == json_array_size(names) && !earlier ? holders : names;
+}
+
+static int reach_others(struct cluster *cluster, const char *volume, const json_t *names)
+{
+	size_t known = cluster->nr;
+
+	return cluster_reach(cluster, names) ||
+	       (known < cluster->nr && reach_snapshots(cluster, volume, NULL));
+}
+
+/* Without --on, the clone gets a copy for each machine that has the snapshot and answers. */
 static int choose_machines(struct cloning *c, const struct context *ctx, const json_t *source)
 {
-	json_t *witnesses = split(option(ctx, "witness-on"), ","), *holders = kept(json_array());
+	json_t *witnesses = machines_in(ctx, "witness-on"), *holders = kept(json_array());
 	struct cluster *cluster = &c->vol.cluster;
 	const struct machine *m;
 
-	c->names = split(option(ctx, "on"), ",");
+	c->names = machines_in(ctx, "on");
 	json_array_extend(c->names, witnesses);
 	if (reach_snapshots(cluster, word_at(source, 0), c->names))
 		return EXIT_REFUSED;
@@ -73,8 +128,10 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 		if (ready_on(m, c->snapshot))
 			json_array_extend(holders, WORDS(m->name));
 	if (json_array_size(c->names) == json_array_size(witnesses)) {
-		c->names = kept(json_copy(holders));
+		c->names = kept(json_copy(spread_copies(c, ctx->args[1], holders, witnesses)));
 		json_array_extend(c->names, witnesses);
+		if (reach_others(cluster, word_at(source, 0), c->names))
+			return EXIT_REFUSED;
 		if (json_array_size(absent_holders(cluster, c->snapshot)))
 			warn("warning: can't use %s, so the clone has no copy there",
 			     join(absent_holders(cluster, c->snapshot), ", "));

@@ -49,10 +49,10 @@ static uint64_t disk_size(const struct creation *c, size_t i)
 }
 
 /* The size of the disks depends on these parameters, before a policy can be asked. */
-static int take_shards(const struct context *ctx, struct creation *c)
+int take_shard_params(const struct context *ctx, uint64_t *data, uint64_t *parity)
 {
-	uint64_t data = 0, parity = 0, value;
 	char name[DST_PARAM_NAME_MAX + 2];
+	uint64_t value;
 	int i;
 
 	for (i = 0; i < ctx->nopts; i++) {
@@ -60,16 +60,32 @@ static int take_shards(const struct context *ctx, struct creation *c)
 			continue;
 		if (!parse_param(ctx, ctx->opts[i].value, name, &value))
 			return EXIT_USAGE;
-		data = strcmp(name, "data") ? data : value;
-		parity = strcmp(name, "parity") ? parity : value;
+		*data = strcmp(name, "data") ? *data : value;
+		*parity = strcmp(name, "parity") ? *parity : value;
 	}
+	return 0;
+}
+
+int check_shard_counts(const struct context *ctx, uint64_t data, uint64_t parity)
+{
+	if (data < 2 || data > DST_DISK_MAX_DATA || !parity || parity > DST_DISK_MAX_PARITY)
+		return usage_error(ctx, "data must be from 2 to 14, and parity 1 or 2");
+	return 0;
+}
+
+static int take_shards(const struct context *ctx, struct creation *c)
+{
+	uint64_t data = 0, parity = 0;
+
+	if (take_shard_params(ctx, &data, &parity))
+		return EXIT_USAGE;
 	if ((!data && !parity) || strcmp(option(ctx, "policy") ?: "spread", "spread"))
 		return 0;
 	if (option(ctx, "async-on"))
 		return usage_error(ctx, "--async-on can't be combined with parity: %s",
 				   "a shard that lags is useless");
-	if (data < 2 || data > DST_DISK_MAX_DATA || !parity || parity > DST_DISK_MAX_PARITY)
-		return usage_error(ctx, "data must be from 2 to 14, and parity 1 or 2");
+	if (check_shard_counts(ctx, data, parity))
+		return EXIT_USAGE;
 	if (data + parity > c->nr_data)
 		return usage_error(ctx, "each shard needs a machine. Give %ju or more to --on",
 				   (uintmax_t)(data + parity));
@@ -87,11 +103,11 @@ static int take_options(const struct context *ctx, struct creation *c)
 		if (option(ctx, name))
 			return usage_error(ctx, "--%s can't be combined with --on%s", name,
 					   strcmp(name, "witness") ? "" : ". Use --witness-on");
-	c->names = split(option(ctx, "on"), ",");
+	c->names = machines_in(ctx, "on");
 	c->nr_sync = json_array_size(c->names);
-	json_array_extend(c->names, split(option(ctx, "async-on"), ","));
+	json_array_extend(c->names, machines_in(ctx, "async-on"));
 	c->nr_data = json_array_size(c->names);
-	json_array_extend(c->names, split(option(ctx, "witness-on"), ","));
+	json_array_extend(c->names, machines_in(ctx, "witness-on"));
 	c->nr = json_array_size(c->names);
 	if (ctx->nargs > 1 || !c->nr_sync)
 		return usage_error(ctx, "give either nodes, or --on MACHINE,MACHINE");
@@ -116,20 +132,23 @@ static int take_options(const struct context *ctx, struct creation *c)
 /*
  * A small volume may be cloned into large ones, so it gets LARGE_LIMIT as its maximum size. The
  * larger metadata area is thin, but counts as 64 MiB of the space that a pool has promised. So the
- * small limit stays if no pool could hold a larger volume.
+ * small limit stays if no pool could hold a larger volume. Returns 0 for the default.
  */
+uint64_t limit_for_pools(uint64_t size, uint64_t largest_pool)
+{
+	return dstb_geometry_default_limit(size >> 9) << 9 <= SMALL_LIMIT &&
+	       largest_pool > SMALL_LIMIT ? LARGE_LIMIT : 0;
+}
+
 static void choose_limit(struct creation *c)
 {
 	const json_t *pool;
 	size_t i;
 
-	if (c->max_size || dstb_geometry_default_limit(c->size >> 9) << 9 > SMALL_LIMIT)
-		return;
-	for (i = 0; i < c->nr_data; i++) {
+	for (i = 0; !c->max_size && i < c->nr_data; i++) {
 		pool = json_object_get(machine_at(c, i)->view, "pool");
-		if (json_number(pool, "size") * (json_number(pool, "overcommit") ?: 1) >
-		    SMALL_LIMIT)
-			c->max_size = LARGE_LIMIT;
+		c->max_size = limit_for_pools(c->size, json_number(pool, "size") *
+						       (json_number(pool, "overcommit") ?: 1));
 	}
 }
 

@@ -237,7 +237,7 @@ int volume_delete(struct context *ctx)
 	size_t i;
 
 	if (reach_departures(&vol, ctx->args[0]) ||
-	    pooled_open_settled(&vol, ctx, split(option(ctx, "on"), ",")))
+	    pooled_open_settled(&vol, ctx, machines_in(ctx, "on")))
 		return EXIT_REFUSED;
 	for (i = 1; !vol.uuid && i < vol.cluster.nr; i++)
 		if (check_usable(&vol.cluster.all[i]))

@@ -36,6 +36,29 @@ static int reach_former_machines(struct pooled *vol)
 	       (known < vol->cluster.nr && (pooled_open(vol, vol->ctx, NULL) || check_runs(vol)));
 }
 
+/* Machines that are away do not count, so that a second site can work alone. */
+static int check_name_is_free(struct pooled *vol, const char *name)
+{
+	const json_t *other, *copy;
+	struct machine *m;
+	size_t i;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (!m->away)
+			machine_ask(m, WORDS("pool", "show", name));
+	if (cluster_wait(&vol->cluster))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		other = NULL;
+		json_array_foreach(json_object_get(m->away ? NULL : m->result, "copies"), i, copy)
+			other = json_is(copy, "uuid", vol->uuid) ? other : copy;
+		if (other && !copy_on(vol, m))
+			return refuse_with(EEXIST, "%s has another volume %s. Choose another name",
+					   m->name, name);
+	}
+	return 0;
+}
+
 static bool may_know_name(const struct pooled *vol, const struct machine *machine)
 {
 	return why_unusable(machine) || copy_on(vol, machine) || running_on(vol, machine) ||
@@ -79,7 +102,8 @@ int pooled_rename(const struct context *ctx)
 		return EXIT_REFUSED;
 	if (was_renamed(&vol, name))
 		return report(ctx, name);
-	if (check_runs(&vol) || check_no_other_standby(&vol) || reach_former_machines(&vol))
+	if (check_runs(&vol) || check_no_other_standby(&vol) || reach_former_machines(&vol) ||
+	    check_name_is_free(&vol, name))
 		return EXIT_REFUSED;
 	note = note_new(cluster, NOTE_RENAME_VOLUME, name, vol.uuid);
 	json_object_set_new(note, "former_name", json_string(vol.name));

@@ -137,7 +137,7 @@ static int resize(struct pooled *vol, uint64_t size)
 	/* The primary explains what a smaller size needs, and changes nothing. */
 	if (option(vol->ctx, "dry-run") || (size < now && !option(vol->ctx, "shrink")))
 		return size < now && resize_on_primary(vol, size);
-	if (note_absent(vol))
+	if (await_given_up(vol) || note_absent(vol))
 		return EXIT_REFUSED;
 	/* If a copy that is out of service can't grow now, its note enlarges it later. */
 	grow_copies(vol, disk, false);

@@ -328,6 +328,8 @@ int volume_set(struct context *ctx)
 	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait") +
 			  !!option(ctx, "accept-data-loss") + !!option(ctx, "local"))
 		return usage_error(ctx, "give at least one setting");
+	if (option(ctx, "heal"))
+		return volume_set_healing(ctx);
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
 	    !take_limit(ctx, &settings) || !take_dirty_limit(ctx, &settings) ||
 	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||

@@ -208,12 +208,13 @@ static int show(const struct dst_volume_info *info, void *arg)
 /* The JSON has the health, too. Unlike "status", this never waits for the pool's disks. */
 int volume_show(struct context *ctx)
 {
-	json_t *volumes;
+	json_t *volumes = ctx->json ? kept(running_status(ctx, ctx->args[0])) : NULL;
 
-	if (!ctx->json)
-		return dst_volume__for_each(ctx->dst, ctx->args[0], show, ctx) ? refused(ctx) : 0;
-	volumes = kept(running_status(ctx, ctx->args[0]));
-	return volumes ? print_json(json_incref(json_array_get(volumes, 0))) : refused(ctx);
+	if (volumes)
+		return print_json(json_incref(json_array_get(volumes, 0)));
+	if (!ctx->json && !dst_volume__for_each(ctx->dst, ctx->args[0], show, ctx))
+		return 0;
+	return dst_handle__errno(ctx->dst) == ENOENT ? show_elsewhere(ctx) : refused(ctx);
 }
 
 static int note_standby(const struct dst_volume_info *info, void *stands_by)

@@ -147,18 +147,36 @@ static int check_raw(const struct context *ctx)
 	return 0;
 }
 
+static bool is_placed(const struct context *ctx)
+{
+	return ctx->nargs < 2 && option(ctx, "size") && !option(ctx, "on") && !option(ctx, "raw");
+}
+
+static bool take_failover(const struct context *ctx, uint64_t *seconds)
+{
+	return (is_placed(ctx) && !strcmp(option(ctx, "failover") ?: "", "0")) ||
+	       option_number(ctx, "failover", 10, 3600, seconds);
+}
+
 static int check_kind(const struct context *ctx)
 {
 	char choices[MESSAGE_SIZE];
 
-	if (!option(ctx, "on") && ctx->nargs < 2)
-		return usage_error(ctx, "missing argument NODE, or --on MACHINES");
+	if (!is_placed(ctx) && !option(ctx, "on") && ctx->nargs < 2)
+		return usage_error(ctx,
+				   "missing argument NODE, or --size SIZE for a volume in pools");
+	if (!is_placed(ctx) &&
+	    (option(ctx, "copies") || option(ctx, "parity") || option(ctx, "dry-run")))
+		return usage_error(ctx, "--copies, --parity and --dry-run let DST choose the %s",
+				   "machines, so they take no nodes and no --on");
 	if (!option(ctx, "on") && (option(ctx, "witness-on") || option(ctx, "async-on")))
 		return usage_error(ctx, "--witness-on and --async-on need --on MACHINES");
 	if (option(ctx, "raw"))
 		return check_raw(ctx);
 	if (option(ctx, "read-only"))
 		return usage_error(ctx, "--read-only needs --raw");
+	if (is_placed(ctx))
+		return 0;
 	if (option(ctx, "shared") && !option(ctx, "failover"))
 		return usage_error(ctx, "--shared needs --failover SECONDS, or --raw");
 	if (option(ctx, "prefer") && !option(ctx, "failover"))
@@ -209,10 +227,12 @@ int volume_create(struct context *ctx)
 	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
 		 .overwrite = option(ctx, "overwrite") && !option(ctx, "raw"));
-	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
+	if (!volume_options(ctx, &opts) || !take_failover(ctx, &failover) ||
 	    !take_switch(ctx, "checksums", "on", "off", &opts.checksums) ||
 	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
+	if (is_placed(ctx))
+		return placed_create(ctx);
 	if (option(ctx, "on"))
 		return pooled_create(ctx);
 	opts.uuid = option(ctx, "uuid") ? uuid : NULL;

@@ -7,8 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cmd/cmd.h"
-#include "disk/disk.h"
+#include "cmd/pooled.h"
 
 #define SETTLE_MS	3000	/* for a new standby to hear from all nodes */
 #define SUCCESSOR_MS	15000	/* for another machine, or this one, to take over */
@@ -92,14 +91,26 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 	return result < 0 ? EXIT_REFUSED : 0;
 }
 
+/* A machine without a copy has nothing else that tells its next boot of the volume. */
+static int keep_attachment(const struct context *ctx)
+{
+	struct context quiet = *ctx;
+
+	quiet.json = false;
+	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
+		systemctl("start", WORDS("dst-leave.service"));
+	return claim_config() || volume_save(&quiet);
+}
+
 int volume_attach(struct context *ctx)
 {
 	DST_OPTS(dst_volume_opts, opts);
 	const char *name = ctx->args[0];
 	struct dst_volume_spec *spec;
+	json_t *found = kept(json_array());
 	int i, status = 0, err;
+	size_t own = 1;
 	bool settled;
-	size_t own;
 
 	if (!volume_options(ctx, &opts))
 		return EXIT_USAGE;
@@ -111,6 +122,11 @@ int volume_attach(struct context *ctx)
 		status = dst_volume_spec__add_node(spec, ctx->args[i], NULL) ? refused(ctx) : 0;
 	if (ctx->nargs < 2)
 		status = add_own_exports(ctx, name, spec, &own);
+	if (!status && !own && knows_machines() && !kept(running_status(ctx, name)))
+		status = find_addresses(ctx, found);
+	for (i = 0; !status && word_at(found, (size_t)i); i++)
+		if (dst_volume_spec__add_node(spec, word_at(found, (size_t)i), NULL))
+			status = refused(ctx);
 	err = status ? 0 : dst_volume__attach(ctx->dst, spec, NULL);
 	dst_volume_spec__free(spec);
 	if (err == -ENXIO)
@@ -120,7 +136,8 @@ int volume_attach(struct context *ctx)
 		return err ? refused(ctx) : status;
 	if (*dst_handle__warning(ctx->dst))
 		warn("warning: %s", dst_handle__warning(ctx->dst));
-	return report_role(ctx, SETTLE_MS, is_settled, &settled);
+	return report_role(ctx, SETTLE_MS, is_settled, &settled) ||
+	       (json_array_size(found) && keep_attachment(ctx));
 }
 
 int volume_promote(struct context *ctx)
@@ -188,7 +205,7 @@ static int demote_one(const struct context *ctx)
 	bool taken;
 
 	if (option(ctx, "to"))
-		snprintf(opts.to, sizeof(opts.to), "%s", option(ctx, "to"));
+		snprintf(opts.to, sizeof(opts.to), "%s", host_name_of(option(ctx, "to")));
 	if (stop_and_demote(ctx, &opts))
 		return EXIT_REFUSED;
 	if (opts.force || opts.failed)

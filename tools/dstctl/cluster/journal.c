@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cluster/journal.h"
+
+#define MEMORY_FILE	LOCK_FOLDER "/healing.json"
+#define EVENTS_FILE	LOCK_FOLDER "/moves.log"
+#define MAX_EVENTS	(4 << 20)	/* bytes */
+
+/* Returns a new object with all parts. */
+json_t *memory_load(void)
+{
+	json_t *memory = json_pack("{s:{}, s:{}, s:{}}", "nodes", "volumes", "refusals");
+
+	json_object_update_new(memory, load_json(MEMORY_FILE));
+	return memory;
+}
+
+/* The caller has the lock of the timer. Without the file, a node waits for its delay once more. */
+void memory_store(const json_t *memory)
+{
+	if (!json_dump_file(memory, MEMORY_FILE ".new", JSON_COMPACT))
+		rename(MEMORY_FILE ".new", MEMORY_FILE);
+}
+
+/* Gives "healing" and "healing_waits" to each primary of the status that is not healthy. */
+void add_healing(json_t *volumes)
+{
+	json_t *memory = memory_load(), *volume;
+	size_t i;
+
+	json_array_foreach(volumes, i, volume)
+		if (health_of(volume) != HEALTHY && !json_is(volume, "state", "standby"))
+			json_object_update(volume,
+					   json_object_get(json_object_get(memory, "volumes"),
+							   json_text(volume, "uuid")));
+	json_decref(memory);
+}
+
+/* Records an event, with the keys of those of the module. @node may be NULL. */
+void log_move(const json_t *volume, const json_t *node, const char *state, const char *reason)
+{
+	struct timespec now;
+	struct stat st;
+	json_t *event;
+	FILE *file;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	event = json_pack("{s:s, s:s, s:O?, s:s, s:s, s:o, s:o, s:s, s:s}", "kind", "move", "name",
+			  json_text(volume, "name"), "node", json_object_get(node, "index"),
+			  "old", "", "new", state, "reason", text_json(reason), "time_ns",
+			  number_json((uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec),
+			  "uuid", json_text(volume, "uuid"), "advice", "none");
+	file = fopen(EVENTS_FILE, !stat(EVENTS_FILE, &st) && st.st_size > MAX_EVENTS ? "we" : "ae");
+	if (file) {
+		json_dumpf(event, file, JSON_COMPACT);
+		fputc('\n', file);
+		fclose(file);
+	}
+	json_decref(event);
+}
+
+/* Returns a new array of the events after @position, and advances that. -1 skips the old ones. */
+json_t *read_moves(long *position)
+{
+	FILE *file = fopen(EVENTS_FILE, "re");
+	json_t *events = json_array();
+	long end = file && !fseek(file, 0, SEEK_END) ? ftell(file) : 0;
+	char *line = NULL;
+	size_t size = 0;
+	ssize_t len;
+
+	*position = *position < 0 ? end : *position > end ? 0 : *position;
+	if (!file)
+		return events;
+	fseek(file, *position, SEEK_SET);
+	while ((len = getline(&line, &size, file)) > 0 && line[len - 1] == '\n') {
+		json_array_append_new(events, json_loads(line, 0, NULL));
+		*position += len;
+	}
+	free(line);
+	fclose(file);
+	return events;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What healing remembers on this machine until a reboot, and the events of moves. The monitor uses
+ * this in a loop, so it keeps no memory.
+ */
+#ifndef DSTCTL_JOURNAL_H
+#define DSTCTL_JOURNAL_H
+
+#include "show/show.h"
+
+/*
+ * An object. "nodes" has "lost_ms" and "relapsed" for the uuid of each node that is not in sync.
+ * "volumes" has what the status says, for each uuid. "refusals" has the time of each failed move,
+ * by VOLUME-UUID/POOL. "time" is that of the last round.
+ */
+json_t *memory_load(void);
+void memory_store(const json_t *memory);
+void add_healing(json_t *volumes);
+
+void log_move(const json_t *volume, const json_t *node, const char *state, const char *reason);
+json_t *read_moves(long *position);
+
+#endif /* DSTCTL_JOURNAL_H */

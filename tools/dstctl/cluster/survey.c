@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Asks all machines for their pools and volumes, for a choice between them.
+ */
+#include <stdlib.h>
+
+#include "cluster/view.h"
+
+#define LOCK_NAME	"dst-moves"
+
+static const json_t *pool_on(const struct machine *machine)
+{
+	return json_object_get(machine->result, "pool");
+}
+
+/* Adds the pool in the result of ask_for_statuses() to the view of a machine. */
+void view_pool(struct machine_view *view, const struct machine *machine)
+{
+	const json_t *pool = pool_on(machine), *copy;
+	size_t i;
+
+	if (machine->away || (machine->result && !pool))
+		return;
+	view->state = !pool || health_of(pool) == DOWN || json_flag(pool, "filling") ||
+		      json_flag(pool, "lacks_address") ? MACHINE_POOL_FAULT : MACHINE_WELL;
+	view->limit = json_number(pool, "limit");
+	view->demand = json_number(pool, "demand");
+	view->block_size = (uint32_t)json_number(pool, "block_size");
+	view->second_site = json_array_size(json_object_get(pool, "async_copies"));
+	json_array_foreach(json_object_get(pool, "copies"), i, copy)
+		view->witnesses += json_is(copy, "role", "witness");
+}
+
+static json_t *index_by(const json_t *array, const char *key)
+{
+	json_t *index = kept(json_object()), *item;
+	size_t i;
+
+	json_array_foreach(array, i, item)
+		json_object_set(index, json_text(item, key), item);
+	return index;
+}
+
+static bool was_refused(const json_t *memory, const char *uuid, const struct machine *machine)
+{
+	return json_object_get(json_object_get(memory, "refusals"),
+			       textf("%s/%s", uuid, machine->pool));
+}
+
+/* Tells each volume what one machine has of it. */
+static void mark_machine(struct survey *s, int machine, const json_t *memory)
+{
+	const struct machine *m = &s->cluster.all[machine];
+	const json_t *copies = index_by(json_object_get(pool_on(m), "copies"), "volume");
+	const json_t *running = index_by(json_object_get(m->result, "volumes"), "name");
+	const json_t *status, *copy, *there;
+	struct volume_view *v;
+	const char *name, *uuid;
+	struct node_view *n;
+	size_t i;
+
+	json_array_foreach(s->statuses, i, status) {
+		v = &s->volumes[i];
+		name = json_text(status, "name");
+		uuid = json_text(status, "uuid");
+		copy = json_object_get(copies, name);
+		there = json_object_get(running, name);
+		if (copy || (there && !json_is(there, "uuid", uuid)))
+			v->marks[machine] |= MARK_TAKEN;
+		if (json_object_get(json_object_get(m->result, "services"), name))
+			v->marks[machine] |= MARK_SERVICES;
+		if (json_flag(there, "client"))
+			v->marks[machine] |= MARK_CLIENT;
+		if (was_refused(memory, uuid, m))
+			v->marks[machine] |= MARK_REFUSED;
+		if (json_is(copy, "uuid", uuid) && !json_is(copy, "owner", HOST_OWNER))
+			v->heals = false;
+		for (n = v->nodes; n < v->nodes + v->nr; n++) {
+			if (n->machine != machine)
+				continue;
+			n->copy_gone = !copy && s->view.machines[machine].state == MACHINE_WELL;
+			n->no_standby = json_is(copy, NEEDS_SERVICES, "yes") &&
+					!(v->marks[machine] & MARK_SERVICES);
+		}
+	}
+}
+
+/* A planned copy counts for its machine before it exists. */
+static void count_move(struct cluster_view *view, const struct volume_view *v)
+{
+	const struct move_view *move = &v->move;
+	bool witness = move->node != NO_INDEX && v->nodes[move->node].role == ROLE_WITNESS;
+
+	if (!move->phase || move->to == NO_INDEX)
+		return;
+	view->machines[move->to].rebuilds += !witness;
+	if (v->marks[move->to] & MARK_TAKEN)
+		return;
+	view->machines[move->to].witnesses += witness;
+	view->machines[move->to].demand += witness ? v->witness_bytes : v->copy_bytes;
+}
+
+static void count_volume(struct cluster_view *view, const struct volume_view *v)
+{
+	const struct node_view *n, *other;
+	struct machine_view *m;
+
+	view->machines[v->primary].primaries++;
+	for (n = v->nodes; n < v->nodes + v->nr; n++) {
+		if (n->machine == NO_INDEX)
+			continue;
+		m = &view->machines[n->machine];
+		m->healed_away = false;
+		m->second_site |= n->role == ROLE_ASYNC;
+		for (other = v->nodes; n->role == ROLE_COPY && other < v->nodes + v->nr; other++)
+			if (other != n && other->role == ROLE_COPY && other->machine != NO_INDEX)
+				m->shared[other->machine]++;
+	}
+	count_move(view, v);
+}
+
+static int view_volumes(struct survey *s, const json_t *settings, const json_t *memory)
+{
+	const struct machine *m;
+	struct volume_view *v;
+	json_t *status;
+	size_t i, most = 1;
+
+	for (m = s->cluster.all; m < cluster_end(&s->cluster); m++)
+		most += json_array_size(json_object_get(m->result, "volumes"));
+	s->statuses = kept(json_array());
+	s->volumes = calloc(most, sizeof(*s->volumes));
+	if (!s->volumes)
+		return refuse("out of memory");
+	for (m = s->cluster.all; m < cluster_end(&s->cluster); m++) {
+		json_array_foreach(json_object_get(m->result, "volumes"), i, status) {
+			if (!is_pooled_primary(status))
+				continue;
+			json_array_append(s->statuses, status);
+			v = &s->volumes[s->nr++];
+			name_machines(status, m->file);
+			view_volume(v, status, settings, memory);
+			v->primary = (int)(m - s->cluster.all);
+			locate_nodes(v, status, &s->cluster);
+			view_move(v, status, &s->cluster, settings);
+		}
+	}
+	return 0;
+}
+
+/* An absent machine that still has to delete a former copy has had nodes. */
+static void mark_departed(struct survey *s)
+{
+	const json_t *notes = cluster_notes(&s->cluster), *note;
+	size_t i;
+	int m;
+
+	json_array_foreach(notes, i, note)
+		for (m = 0; json_is(note, "kind", NOTE_DEPARTURE) && m < s->view.nr; m++)
+			if (s->cluster.all[m].away && note_is_for(note, s->cluster.all[m].pool))
+				s->view.machines[m].healed_away = true;
+}
+
+/* Reaches all machines, and keeps other surveys from planning moves until survey_end(). */
+int survey_lock(struct survey *s)
+{
+	return cluster_reach(&s->cluster, NULL) || cluster_reach_all(&s->cluster) ||
+	       cluster_lock(&s->cluster, LOCK_NAME);
+}
+
+/**
+ * survey_take() - read all machines
+ * @s:		zeroed, except maybe for its cluster
+ * @memory:	from memory_load(), or NULL
+ *
+ * Return: an exit status. A machine that is away is no error.
+ */
+int survey_take(struct survey *s, const json_t *memory)
+{
+	struct cluster *cluster = &s->cluster;
+	const json_t *settings;
+	int i;
+
+	if (cluster_reach(cluster, NULL) || cluster_reach_all(cluster))
+		return EXIT_REFUSED;
+	share_hints(cluster, NULL);
+	share_settings(cluster);
+	settings = all_settings(cluster);
+	ask_for_statuses(cluster);
+	view_machines(&s->view, cluster, settings);
+	for (i = 0; i < s->view.nr; i++)
+		view_pool(&s->view.machines[i], &cluster->all[i]);
+	if (view_volumes(s, settings, memory))
+		return EXIT_REFUSED;
+	mark_departed(s);
+	for (i = 0; i < s->view.nr; i++)
+		mark_machine(s, i, memory);
+	for (i = 0; i < s->nr; i++)
+		count_volume(&s->view, &s->volumes[i]);
+	return 0;
+}
+
+/* Leaves the survey zeroed. Its texts stay valid. */
+void survey_end(struct survey *s)
+{
+	cluster_close(&s->cluster);
+	free(s->volumes);
+	s->volumes = NULL;
+	s->nr = 0;
+}

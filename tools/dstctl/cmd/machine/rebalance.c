@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl cluster rebalance: plans all moves of copies, waits for them, and then moves primaries.
+ * The plan is in the shared settings, so the timers complete the copies after an interruption.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cluster/journal.h"
+#include "cmd/pooled.h"
+
+/* A pass moves one copy of a volume, and never that of its primary. So it may take several. */
+#define MAX_PASSES	6
+
+/**
+ * struct rebalance - the state of the command
+ * @ctx:	the command line
+ * @survey:	all machines
+ * @copies:	for each move of a copy in this pass: "name", "uuid", "from" and "to"
+ * @primaries:	likewise
+ * @failed:	the names of the volumes whose moves have failed
+ */
+struct rebalance {
+	const struct context *ctx;
+	struct survey survey;
+	json_t *copies;
+	json_t *primaries;
+	json_t *failed;
+};
+
+static void add_move(struct rebalance *r, json_t *moves, int volume, int from, int to)
+{
+	const json_t *status = json_array_get(r->survey.statuses, (size_t)volume);
+	const struct machine_view *machines = r->survey.view.machines;
+
+	json_array_append_new(moves, json_pack("{s:s, s:s, s:s, s:s}", "name",
+					       json_text(status, "name"), "uuid",
+					       json_text(status, "uuid"), "from",
+					       machines[from].name, "to", machines[to].name));
+	if (!r->ctx->json && option(r->ctx, "dry-run"))
+		printf("%s: would move its %s from %s to %s\n", json_text(status, "name"),
+		       moves == r->copies ? "copy" : "primary", machines[from].name,
+		       machines[to].name);
+}
+
+static int plan_copies(struct rebalance *r)
+{
+	json_t *changes = kept(json_object());
+	struct survey *s = &r->survey;
+	struct decision d;
+	const char *uuid;
+	int i;
+
+	while ((i = plan_balance(&s->view, s->volumes, s->nr, &d)) != NO_INDEX) {
+		uuid = json_text(json_array_get(s->statuses, (size_t)i), "uuid");
+		add_move(r, r->copies, i, s->volumes[i].nodes[d.node].machine, d.to);
+		describe_move(edit_setting(&s->cluster, changes, textf("move:%s", uuid)), s, i, &d);
+		/* From here on, the view has the result. */
+		s->volumes[i].nodes[d.node].machine = d.to;
+	}
+	if (option(r->ctx, "dry-run") || !json_object_size(changes))
+		return 0;
+	return store_settings(&s->cluster, changes);
+}
+
+static void advance(struct rebalance *r, json_t *move, bool waits)
+{
+	struct outcome outcome = { .quiet = r->ctx->json };
+	bool failed = converge_volume(r->ctx, move, &outcome, waits) || outcome.refusal;
+
+	json_object_set(move, "begun", json_boolean(outcome.wait != WAIT_SLOT));
+	if (failed && !has_word(r->failed, json_text(move, "name")))
+		json_array_extend(r->failed, WORDS(json_text(move, "name")));
+}
+
+static size_t count_begun(const struct rebalance *r, size_t first, const char *to)
+{
+	size_t count = 0, i;
+
+	for (i = first; i < json_array_size(r->copies); i++)
+		count += json_flag(json_array_get(r->copies, i), "begun") &&
+			 json_is(json_array_get(r->copies, i), "to", to);
+	return count;
+}
+
+/* Moves get their turn in the order of their uuids: see is_its_turn(). */
+static json_t *in_turn(const json_t *moves)
+{
+	json_t *sorted = kept(json_array()), *move;
+	size_t i, k;
+
+	json_array_foreach(moves, i, move) {
+		for (k = 0; k < i && strcmp(json_text(json_array_get(sorted, k), "uuid"),
+					    json_text(move, "uuid")) < 0; k++)
+			;
+		json_array_insert(sorted, k, move);
+	}
+	return sorted;
+}
+
+static void move_copies(struct rebalance *r)
+{
+	json_t *move, *later;
+	size_t i, k;
+
+	r->copies = in_turn(r->copies);
+	json_array_foreach(r->copies, i, move) {
+		for (k = i; (later = json_array_get(r->copies, k)); k++)
+			if (!json_flag(later, "begun") &&
+			    count_begun(r, i, json_text(later, "to")) < MAX_REBUILDS)
+				advance(r, later, false);
+		advance(r, move, true);
+		json_object_del(move, "begun");
+	}
+}
+
+static void move_primary(struct rebalance *r, int volume, int to)
+{
+	const json_t *status = json_array_get(r->survey.statuses, (size_t)volume);
+	struct machine *all = r->survey.cluster.all;
+	struct volume_view *v = &r->survey.volumes[volume];
+	const char *name = json_text(status, "name");
+	const char *text = textf("%s is the primary now, for a rebalance", all[to].name);
+
+	add_move(r, r->primaries, volume, v->primary, to);
+	r->survey.view.machines[v->primary].primaries--;
+	r->survey.view.machines[to].primaries++;
+	v->can_switch = false;
+	if (option(r->ctx, "dry-run"))
+		return;
+	if (machine_run(&r->survey.cluster, &all[v->primary],
+			WORDS("volume", "demote", name, "--to",
+			      json_text(all[to].hello, "host")))) {
+		json_array_extend(r->failed, WORDS(name));
+		return;
+	}
+	log_move(status, NULL, "done", text);
+	if (!r->ctx->json)
+		printf("%s: %s\n", name, text);
+}
+
+static void move_primaries(struct rebalance *r)
+{
+	struct survey *s = &r->survey;
+	bool moved = true;
+	int to, i;
+
+	for (i = 0; i < s->nr; i++)
+		if (s->volumes[i].move.cause == CAUSE_BALANCE && option(r->ctx, "dry-run"))
+			s->volumes[i].move.phase = MOVE_NONE;
+	while (moved) {
+		for (moved = false, i = 0; i < s->nr; i++) {
+			to = better_primary(&s->view, &s->volumes[i]);
+			if (to != NO_INDEX)
+				move_primary(r, i, to);
+			moved |= to != NO_INDEX;
+		}
+	}
+}
+
+static int look(struct rebalance *r)
+{
+	if (survey_lock(&r->survey) || survey_take(&r->survey, NULL))
+		return EXIT_REFUSED;
+	if (is_outage(&r->survey.view))
+		return refuse_with(EHOSTUNREACH,
+				   "many machines are away. See 'dstctl machine list'");
+	return 0;
+}
+
+static int run_pass(struct rebalance *r)
+{
+	r->copies = kept(json_array());
+	r->primaries = kept(json_array());
+	if (look(r) || plan_copies(r))
+		return EXIT_REFUSED;
+	if (!option(r->ctx, "dry-run") && json_array_size(r->copies)) {
+		survey_end(&r->survey);
+		move_copies(r);
+		if (survey_take(&r->survey, NULL))
+			return EXIT_REFUSED;
+	}
+	if (cluster_lock(&r->survey.cluster, ""))
+		return EXIT_REFUSED;
+	move_primaries(r);
+	survey_end(&r->survey);
+	return 0;
+}
+
+int cluster_rebalance(struct context *ctx)
+{
+	json_t *copies = kept(json_array()), *primaries = kept(json_array());
+	bool dry_run = option(ctx, "dry-run");
+	static struct rebalance r;
+	int passes = 0;
+
+	r.ctx = ctx;
+	r.failed = kept(json_array());
+	do {
+		if (run_pass(&r))
+			return EXIT_REFUSED;
+		json_array_extend(copies, r.copies);
+		json_array_extend(primaries, r.primaries);
+	} while (!dry_run && !json_array_size(r.failed) && ++passes < MAX_PASSES &&
+		 json_array_size(r.copies) + json_array_size(r.primaries));
+	if (ctx->json)
+		print_json(json_pack("{s:b, s:O, s:O}", "dry_run", dry_run, "copies", copies,
+				     "primaries", primaries));
+	else if (!json_array_size(copies) && !json_array_size(primaries))
+		puts("No move would make the cluster more even");
+	else if (dry_run)
+		puts("Nothing was changed");
+	if (json_array_size(r.failed))
+		return refuse("these volumes have not moved: %s", join(r.failed, ", "));
+	return 0;
+}
