@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Four machines on a bridge. Each boot gets new namespaces. /etc/dst is ext4 on its own disk."""
+"""The machines, on a bridge. Each boot gets new namespaces. /etc/dst is ext4 on its own disk."""
 import contextlib
 import fcntl
 import os
@@ -227,7 +227,7 @@ def install_ssh():
                "KexAlgorithms curve25519-sha256\n")
 
 
-def set_up():
+def set_up(names=("alpha", "beta", "gamma", "delta")):
     os.environ["LC_ALL"] = "C"
     run("modprobe", "-a", "dstblk", "simdisk")
     write_file("/sys/kernel/debug/dst/machines", "1")
@@ -240,7 +240,7 @@ def set_up():
             fcntl.ioctl(control, LOOP_REMOVE, number)
     install_ssh()
     ip("link add switch up type bridge")
-    machines.extend(Machine(*each) for each in enumerate(("alpha", "beta", "gamma", "delta"), 1))
+    machines.extend(Machine(*each) for each in enumerate(names, 1))
     publish_names()
     for machine in machines:
         machine.start_system()

@@ -11,13 +11,14 @@ import sys
 import damage
 import model
 import oracle
+import unattended
 from admin import Operator
 from faults import FAULTS
 from machines import machines, set_up
 from system import Finding, demand, run, say
 
 
-def play(seed, rounds, complaints):
+def play_with_operator(seed, rounds):
     """Each story has only a few kinds of commands, so that these meet each other often."""
     dice = random.Random(seed)
     operator, faults = Operator(dice), dice.choices(FAULTS, k=rounds)
@@ -36,6 +37,10 @@ def play(seed, rounds, complaints):
         say("---- the last round: silent damage")
         damage.play(operator, operator.prepare())
     oracle.check_machine_list(dice.choice(machines))
+
+
+def play(seed, rounds, complaints):
+    (unattended.play if seed in unattended.SEEDS else play_with_operator)(seed, rounds)
     complaint = re.search(f"({complaints}).*", run("dmesg"))
     demand(not complaint, f"the kernel says: {complaint and complaint[0]}")
 

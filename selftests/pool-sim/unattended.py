@@ -1,0 +1,294 @@
+"""Stories of six machines in which nobody repairs anything. Only the timers run."""
+import os
+import time
+from random import Random
+
+import oracle
+from faults import spoil_disks, unplug
+from machines import Machine, cut_power, machines, set_up
+from model import Volume, all_lvs, device_in, resized, volumes
+from system import Process, demand, say, write_file
+
+SEEDS = range(500000, 600000)
+NAMES = "alpha", "beta", "gamma", "delta", "epsilon", "omega"
+DELAY = 180             # seconds, after which a lost node is rebuilt
+OVERDUE = DELAY + 200   # by then, each timer has seen that
+PATIENCE = 900
+KINDS = {
+    "pair": "", "three": "--copies 3", "parity": "--parity 2+1", "plain": "--failover 0",
+    "shared": "--shared", "pinned": "", "served": "", "sites": "",
+}
+
+
+class Cluster:
+    """
+    kinds:     for each volume, its key in KINDS
+    services:  the machines that have the services of the volume "served"
+    lost:      the machines that will not return, or whose disks have died
+    snapshots: the machine and the LV of each
+    """
+
+    def __init__(self, dice: Random) -> None:
+        self.dice = dice
+        self.kinds: dict[Volume, str] = {}
+        self.services: list[Machine] = []
+        self.lost: list[Machine] = []
+        self.timers: dict[Machine, Process] = {}
+        self.told: dict[Machine, int] = {}
+        self.snapshots: set[tuple[Machine, str]] = set()
+
+    def working(self) -> list[Machine]:
+        return [m for m in machines if m.plugged and not m.bad_disk]
+
+    def anywhere(self, command: str) -> None:
+        self.dice.choice(self.working()).must(command)
+
+    def start_timer(self, machine: Machine) -> None:
+        self.told[machine] = 0
+        self.timers[machine] = machine.start(
+            "sh", "-c", "while sleep $((60 - $(date +%s) % 60)); do dstctl machine sync --if-pending; done")
+
+    def boot(self, machine: Machine) -> None:
+        machine.boot()
+        self.start_timer(machine)
+
+    def pause(self, seconds: float) -> None:
+        time.sleep(seconds)
+        for machine, timer in self.timers.items():
+            lines = timer.output.splitlines()
+            say("".join(f"timer on {machine}: {line}\n" for line in lines[self.told[machine]:]))
+            self.told[machine] = len(lines)
+
+    def create(self, kind: str) -> None:
+        volume = Volume(kind, {}, resized([], 8), failover=kind != "plain")
+        options = KINDS[kind]
+        if kind == "sites":
+            first, second = self.dice.sample(machines[:-1], 2)
+            options, volume.failover = f"--on {first},{second} --async-on {machines[-1]}", False
+        self.anywhere(f"volume create {kind} --size 8M {options}")
+        volume.uuid = next(lv["uuid"] for lv in all_lvs() if lv["volume"] == kind)
+        volume.roles = self.places(volume)
+        volumes.append(volume)
+        self.kinds[volume] = kind
+        demand(volume.write(self.dice), f"{volume} is new, but takes no write")
+        if kind == "pinned":
+            self.anywhere(f"volume set {kind} --heal off")
+        if kind == "served":
+            self.services = volume.holders("data")
+        for machine in self.services if kind == "served" else []:
+            with machine.inside():
+                os.mkdir("/etc/dst/services")
+                write_file("/etc/dst/services/served", "srv.mount\n")
+                os.sync()
+
+    def set_up(self) -> None:
+        set_up(NAMES)
+        machines[0].must(f"machine add {' '.join(NAMES[1:])}")
+        self.anywhere(f"cluster set --heal-after {DELAY}")
+        kinds = ["pair", *self.dice.sample(list(KINDS)[1:], 3)]
+        # The second site is known as such from its first asynchronous copy on.
+        for kind in sorted(kinds, key=lambda kind: kind != "sites"):
+            self.create(kind)
+        self.anywhere("snapshot create pair monday")
+        self.snapshots = self.snapshots_now()
+        for machine in machines:
+            self.start_timer(machine)
+
+    @staticmethod
+    def snapshots_now() -> set[tuple[Machine, str]]:
+        return {(m, name) for m in machines for name, lv in m.lvs().items()
+                if name.startswith("dst+") and "auto" not in lv}
+
+    @staticmethod
+    def nodes(volume: Volume) -> dict[Machine, dict] | None:
+        """Returns the node of each machine, as the primary sees it."""
+        if not volume.find_primary():
+            return None
+        listed = volume.primary.ask(f"node show {volume}").json or []
+        return {next((m for m in machines if f"//{m.address}:" in node["where"]), volume.primary): node
+                for node in listed}
+
+    def places(self, volume: Volume) -> dict[Machine, str]:
+        return {m: "witness" if node["witness"] else "async" if node["zone"] else "data"
+                for m, node in (self.nodes(volume) or {}).items()}
+
+    def must_stay(self, volume: Volume, machine: Machine) -> bool:
+        return self.kinds[volume] == "pinned" or volume.roles.get(machine) == "async"
+
+    def may_be_down(self, volume: Volume) -> bool:
+        """Healing starts no volume, and a volume that does not heal may lose too much."""
+        away = [m for m in volume.roles if m not in self.working()]
+        return bool(away) and (not volume.failover or len(away) > 1 or
+                               (self.kinds[volume] == "served" and
+                                not set(self.services) & set(volume.roles) - set(away)))
+
+    def complaint(self, volume: Volume) -> str | None:
+        nodes = self.nodes(volume)
+        if not nodes or not volume.status["has_votes"] or not volume.status["least_copies"]:
+            return None if self.may_be_down(volume) else f"{volume} does not serve"
+        places = self.places(volume)
+        if sorted(places.values()) != sorted(volume.roles.values()):
+            return f"{volume} has the nodes {places}, and had {volume.roles}"
+        for machine, node in nodes.items():
+            if machine in self.working() and node["state"] not in ("in-sync", "write-behind"):
+                return f"the node of {volume} on {machine} is {node['state']}"
+            if machine not in self.working() and not self.must_stay(volume, machine):
+                return f"{volume} still has its node on {machine}"
+        for machine in self.working():
+            copy = volume.copy_on(machine)
+            if (copy and copy["state"]) != ("ready" if machine in nodes else None):
+                return f"{machine} has the copy {copy}, and {volume} the nodes {places}"
+            stands_by = bool(volume.status_on(machine))
+            if self.kinds[volume] == "served" and machine not in self.services:
+                demand(not stands_by, f"{machine} lacks the services, but has attached {volume}")
+                if places.get(machine) == "data" and set(self.services) & set(self.working()) - set(places):
+                    return f"the copy of {volume} stays on {machine}, which lacks the services"
+            elif volume.failover and places.get(machine) == "data" and not stands_by:
+                return f"{machine} does not stand by for {volume}"
+        return None
+
+    def check(self, volume: Volume) -> None:
+        places = self.places(volume)
+        for machine in volume.roles:
+            demand(not places or machine in places or not self.must_stay(volume, machine),
+                   f"the node of {volume} has left {machine}")
+        if "sites" in self.kinds.values():
+            demand(places.get(machines[-1], "async") == "async", f"{volume} has a node at the second site")
+        if not places or not volume.status["has_votes"] or not volume.status["least_copies"]:
+            return
+        volume.roles = places
+        blocks = oracle.check_data(device_in(volume.status), volume.data, volume)
+        volume.data = [{text} for text in blocks]
+        for machine in set(volume.holders("data")) & set(self.working()):
+            if self.kinds[volume] != "parity":
+                oracle.check_copy(volume, machine, blocks, volume.status["data_offset"])
+        demand(volume.write(self.dice), f"{volume} takes no write")
+
+    def await_rest(self) -> None:
+        """Each volume is redundant again, and then no pool changes any more."""
+        end = time.monotonic() + PATIENCE
+        while complaints := [text for text in map(self.complaint, volumes) if text]:
+            demand(time.monotonic() < end, "; ".join(complaints))
+            self.pause(45)
+        for volume in volumes:
+            self.check(volume)
+        self.nothing_moves(130, "all has healed")
+        demand(self.snapshots <= self.snapshots_now(), "a snapshot is gone")
+        say("all is at rest")
+
+    def nothing_moves(self, seconds: float, why: str) -> None:
+        def copies() -> list[set[str]]:
+            return [{lv["lv"] for lv in m.lvs().values() if "auto" not in lv} for m in machines]
+
+        before = copies()
+        self.pause(seconds)
+        demand(copies() == before, f"{why}, but the pools have changed from {before} to {copies()}")
+
+    def pick_victim(self) -> Machine:
+        return self.dice.choice([m for volume in volumes for m in volume.roles if m in self.working()])
+
+    def take_down(self, machine: Machine) -> None:
+        self.dice.choice((machine.shut_down, lambda: cut_power([machine], 100)))()
+
+
+def dies(cluster: Cluster) -> None:
+    victim = cluster.pick_victim()
+    cut_power([victim], 100)
+    cluster.lost.append(victim)
+
+
+def disk_dies(cluster: Cluster) -> None:
+    victim = cluster.pick_victim()
+    spoil_disks(victim, "fail 3")
+    cluster.lost.append(victim)
+    cluster.pause(45)
+
+
+def returns_soon(cluster: Cluster) -> None:
+    victim = cluster.pick_victim()
+    cluster.take_down(victim)
+    cluster.nothing_moves(DELAY - 50, f"{victim} may still return")
+    cluster.boot(victim)
+
+
+def returns_late(cluster: Cluster) -> None:
+    victim = cluster.pick_victim()
+    cluster.take_down(victim)
+    cluster.pause(45)
+    cluster.await_rest()
+    cluster.boot(victim)
+
+
+def maintenance(cluster: Cluster) -> None:
+    victim = cluster.pick_victim()
+    cluster.anywhere(f"machine set {victim} --maintenance on")
+    victim.shut_down()
+    cluster.nothing_moves(OVERDUE, f"{victim} is in maintenance")
+    cluster.boot(victim)
+    cluster.pause(60)
+    cluster.anywhere(f"machine set {victim} --maintenance off")
+
+
+def outage(cluster: Cluster) -> None:
+    """Healing may begin when the first machines are back, so all return at once."""
+    victims = cluster.dice.sample([m for m in machines[:-1] if m in cluster.working()], 3)
+    for machine in victims:
+        unplug(machine)
+    cluster.nothing_moves(OVERDUE, "many machines are away")
+    for machine in victims:
+        machine.plug(True)
+
+
+def returns_in_rebuild(cluster: Cluster) -> None:
+    volume = next(each for each in volumes if cluster.kinds[each] == "pair")
+    volume.find_primary()
+    victim, before = next(m for m in volume.holders("data") if m != volume.primary), volume.roles
+    for _ in range(6):
+        volume.write(cluster.dice)
+    volume.primary.must(f"volume set {volume} --resync-limit 64k")
+    cut_power([victim], 100)
+    cluster.pause(DELAY - 10)
+    for _ in range(OVERDUE // 2):
+        if len(nodes := cluster.nodes(volume) or {}) != len(before) or victim not in nodes:
+            break
+        time.sleep(2)
+    volume.primary.must(f"volume set {volume} --resync pause")
+    in_time = any(node["state"] == "syncing" for node in (cluster.nodes(volume) or {}).values())
+    cluster.boot(victim)
+    cluster.pause(150)
+    cluster.anywhere(f"volume set {volume} --resync resume --resync-limit none")
+    cluster.pause(70)
+    demand(not in_time or cluster.places(volume) == before,
+           f"{victim} was back in time, but {volume} has the nodes {cluster.places(volume)}")
+
+
+def power_cut_in_rebuild(cluster: Cluster) -> None:
+    """Another machine reboots while the first steps run."""
+    dies(cluster)
+    cluster.pause(DELAY - 10)
+    victim = cluster.dice.choice(cluster.working())
+    cluster.timers[victim].wait_for_changes(cluster.dice.randint(1, 4))
+    time.sleep(cluster.dice.uniform(0, 0.3))
+    cut_power([victim], 100)
+    cluster.pause(cluster.dice.choice((5, 40)))
+    cluster.boot(victim)
+
+
+FAULTS = (dies, dies, disk_dies, disk_dies, returns_soon, returns_late, maintenance, outage,
+          returns_in_rebuild, power_cut_in_rebuild, power_cut_in_rebuild)
+
+
+def play(seed: int, rounds: int) -> None:
+    dice = Random(seed)
+    cluster, faults = Cluster(dice), dice.choices(FAULTS, k=rounds)
+    say(f"seed {seed}: nobody repairs {', '.join(each.__name__ for each in faults)}")
+    cluster.set_up()
+    for number, fault in enumerate(faults):
+        # After a third loss, healing would rightly wait.
+        if len(cluster.lost) == 2:
+            break
+        dice.seed(f"{seed} {number}")
+        say(f"---- round {number + 1}: {fault.__name__}")
+        fault(cluster)
+        cluster.pause(30)
+        cluster.await_rest()
