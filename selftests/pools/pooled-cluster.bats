@@ -101,3 +101,21 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	on c volume delete v
 	equal copies "$(holders)" c
 }
+
+@test "a machine without a copy never guesses which volume of a name is meant" {
+	pools a b w
+	on a volume create v --size 8M --on a
+	isolate a
+	on b volume create v --size 8M --on b
+	reconnect a
+	on w machine add a b
+	refused 'different volumes v' on w volume resize v --size 16M
+	refused 'no volume v runs' on w volume show v
+	# A volume of DST 1.0 lacks this tag.
+	inside b lvchange -qq --deltag dst.unique_name=yes "dst_b/$(copy_of b)"
+	on a volume delete v
+	refused 'add --on b' on a volume delete v
+	equal copies "$(holders)" b
+	on a volume delete v --on b
+	equal copies "$(holders)" ""
+}

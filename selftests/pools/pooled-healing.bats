@@ -197,3 +197,33 @@ begin_slowly() {
 	isolate w
 	intact a
 }
+
+@test "a mistyped command keeps a rebuild, and a late maintenance keeps the old node" {
+	warning_allow 'learns of this'
+	cluster c
+	begin_slowly
+	refused 'no node 9' on a node replace v 9 --on c
+	on a machine set b --maintenance on
+	on a volume set v --resync-limit none
+	sleep 30
+	tick a
+	tells a 'healing waits for the copy on b, because that machine is in maintenance'
+	equal places "$(places a)" a,b,c/w
+	on a machine set b --maintenance off
+	tick a
+	equal places "$(places a)" a,c/w
+	intact a
+}
+
+@test "a machine that has lost its disk and its sshd is healed away, although its kernel answers" {
+	cluster c
+	on b volume stop v
+	on b export remove "$(copy_of b)" --force
+	inside b nft 'add table inet ssh; add chain inet ssh in { type filter hook input priority 0; tcp dport 22 reject; }'
+	defer inside b nft delete table inet ssh
+	fill a
+	sleep 90
+	tick a
+	equal places "$(places a)" a,c/w
+	intact a
+}

@@ -354,6 +354,14 @@ static void check_steps(void)
 		MUST(new->condition == NODE_WORKS && !v->moving && !old->irreplaceable &&
 		     move->phase == MOVE_BEGUN &&
 		     (move->cause != CAUSE_LOST || old->condition != NODE_WORKS));
+	if (step == STEP_REMOVE)
+		MUST(old->condition != NODE_HELD && v->heals &&
+		     !view.machines[old->machine].maintenance);
+	if (step == STEP_REMOVE && move->cause != CAUSE_LOST && old->role == ROLE_COPY)
+		MUST(v->nodes[2].role != ROLE_COPY || v->nodes[2].condition == NODE_WORKS);
+	if (step == STEP_REDIRECT)
+		MUST(new->condition == NODE_WORKS && !v->moving &&
+		     may_heal(v, &v->nodes[find_lost_peer(&view, v)]));
 	if (step == STEP_DROP)
 		MUST(move->node == 1 && !old->leaving && !new->irreplaceable);
 	if (step == STEP_FINISH)

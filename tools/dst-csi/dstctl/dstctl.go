@@ -67,7 +67,8 @@ func (h *Host) Path(name string) string { return filepath.Join(h.Root, name) }
 
 func (h *Host) command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "/usr/bin/env", append([]string{program}, args...)...)
-	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"}
+	// With DST_IS_STEP, dstctl never asks another machine.
+	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "DST_IS_STEP=1"}
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Setsid: true}
 	if h.Root != "/" {
 		cmd.SysProcAttr.Chroot = h.Root

@@ -64,8 +64,7 @@ func (v *Volume) Device() (string, error) {
 func (h *Host) Show(name string) (*Volume, error) {
 	v := new(Volume)
 	err := h.Query(v, "volume", "show", name)
-	// A volume that runs only on other machines has no state.
-	if Code(err) == NotFound || (err == nil && v.State == "") {
+	if Code(err) == NotFound {
 		return nil, nil
 	}
 	return v, err

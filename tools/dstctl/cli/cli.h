@@ -132,6 +132,7 @@ int64_t now_ms(void);
 
 /* error.c */
 void print_errors_as_json(void);
+void mute_errors(bool mute);
 const char *last_error(void);
 void print_error(const char *code, const char *text);
 __printf(2, 3) int usage_error(const struct context *ctx, const char *format, ...);

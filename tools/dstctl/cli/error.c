@@ -12,12 +12,18 @@
 #include "common/advice.h"
 #include "common/text.h"
 
-static bool json_errors;
+static bool json_errors, muted;
 static char last[1024];
 
 void print_errors_as_json(void)
 {
 	json_errors = true;
+}
+
+/* For an attempt whose failure is not the error of the command. */
+void mute_errors(bool mute)
+{
+	muted = mute;
 }
 
 /* Returns the last error that was printed, for a status that must tell it later. */
@@ -34,10 +40,10 @@ void print_error(const char *code, const char *text)
 	if (strcmp(code, "warning"))
 		snprintf(last, sizeof(last), "%s", text);
 	fflush(stdout);
-	if (json_errors && json) {
+	if (json_errors && json && !muted) {
 		json_dumpf(json, stderr, JSON_COMPACT);
 		fputc('\n', stderr);
-	} else {
+	} else if (!muted) {
 		fprintf(stderr, "dstctl: %s\n",
 			json_string_value(json_object_get(json, "error")) ?: "out of memory");
 	}

@@ -156,6 +156,7 @@ static int add_successor(struct loop *l)
 	struct pooled *vol = l->vol;
 	struct move move = replacement_of(vol, old_node(l), target(l));
 
+	move.like = move.old;
 	move.old = l->volume.move.in_place ? move.old : NULL;
 	if (l->volume.has_services && !move.witness && !machine_has_services(move.to))
 		move.tag = NEEDS_SERVICES "=yes";
@@ -196,8 +197,23 @@ static int drop_successor(struct loop *l)
 	tell(l, "dropped", textf("the rebuild on %s is dropped, because %s", target_name(l),
 				 l->volume.nodes[move->successor].condition == NODE_LOST ?
 				 "the new node is lost" :
+				 move->cause != CAUSE_LOST ? "the primary has the old node" :
 				 textf("%s is back", node_text(vol->volume, old))));
 	return store_phase(vol, MOVE_DROPPED);
+}
+
+static int redirect(struct loop *l)
+{
+	struct pooled *vol = l->vol;
+	const json_t *lost = node_in(vol->volume, find_lost_peer(&l->view, &l->volume));
+	json_t *changes = kept(json_object());
+
+	json_object_update_new(edit_setting(&vol->cluster, changes, textf("move:%s", vol->uuid)),
+			       json_pack("{s:s, s:s}", "cause", "lost", "node",
+					 json_text(lost, "uuid")));
+	tell(l, "begun", textf("%s is lost, so the new node on %s replaces it",
+			       node_text(vol->volume, lost), target_name(l)));
+	return store_settings(&vol->cluster, changes);
 }
 
 static int finish(struct loop *l)
@@ -222,7 +238,10 @@ static int note_wait(struct loop *l)
 	const char *text = wait_text(&l->view, l->vol->volume, &d);
 
 	l->outcome->text = d.wait == WAIT_COPYING ? textf("%s at %s", text, target_name(l)) : text;
-	if (json_number(l->entry, "serial") + RENEW_SECONDS > (uint64_t)time(NULL))
+	/* A move that stands still gets stale, and leaves its turn to other volumes. */
+	if ((d.wait != WAIT_COPYING && d.wait != WAIT_SLOT) ||
+	    json_flag(l->vol->volume, "resync_deferred") ||
+	    json_number(l->entry, "serial") + RENEW_SECONDS > (uint64_t)time(NULL))
 		return 0;
 	return store_phase(l->vol, l->volume.move.phase);
 }
@@ -238,6 +257,8 @@ static int take_step(struct loop *l, enum move_step step)
 		return remove_surplus(l->vol, old_node(l));
 	case STEP_DROP:
 		return drop_successor(l);
+	case STEP_REDIRECT:
+		return redirect(l);
 	case STEP_FINISH:
 		return finish(l);
 	case STEP_FORGET:
@@ -264,6 +285,7 @@ int converge(struct pooled *vol, struct outcome *outcome)
 	/* No option of a command applies to these steps, least of all --accept-data-loss. */
 	plain.nopts = 0;
 	vol->ctx = &plain;
+	vol->cluster.absent = ABSENT_UNUSED;
 	l.vol = vol;
 	l.outcome = outcome;
 	outcome->wait = WAIT_NONE;
@@ -277,6 +299,7 @@ int converge(struct pooled *vol, struct outcome *outcome)
 			break;
 	}
 	vol->ctx = own;
+	vol->cluster.absent = ABSENT_NONE;
 	return i == MAX_STEPS && !outcome->wait ? refuse("the move makes no progress") : status;
 }
 
@@ -355,26 +378,31 @@ int converge_volume(const struct context *ctx, const json_t *status, struct outc
  * settle_move() - end the move of a volume, before a person changes its nodes
  * @vol:	is open, and has a primary. It is read again, so pointers to its nodes are outdated
  * @node:	that the person moves away, or NULL
- * @to:		where to; NULL for any machine
- * @moved:	is set if the move was that very one, and is complete. Any other one is dropped
+ * @agrees:	the person wants it on the machine that the move has chosen
+ * @moved:	is set if the move was that very one, and is complete
+ *
+ * A rebuild that has begun is completed first, unless the person wants another machine for it.
+ * Any other move is dropped.
  *
  * Return: an exit status.
  */
-int settle_move(struct pooled *vol, const json_t *node, const struct machine *to, bool *moved)
+int settle_move(struct pooled *vol, const json_t *node, bool agrees, bool *moved)
 {
 	const json_t *entry = move_of(all_settings(&vol->cluster), vol->uuid);
+	const struct machine *to = cluster_locate(&vol->cluster, json_text(entry, "pool"));
+	bool is_old = node && json_is(entry, "node", json_text(node, "uuid"));
+	bool is_new = node && to && node == node_on(vol, to);
+	bool is_same = is_old && agrees, in_place = json_flag(entry, "in_place");
+	bool goes_on = json_is(entry, "phase", "begun") &&
+		       (in_place || (json_is(entry, "cause", "lost") && !is_old && !is_new));
 	struct outcome outcome = { .quiet = vol->ctx->json };
-	bool is_same = node && json_is(entry, "node", json_text(node, "uuid")) &&
-		       (!to || json_is(entry, "pool", to->pool));
 
 	*moved = false;
 	if (!entry)
 		return 0;
-	/* The node may be getting its new copy in place. That goes on, whatever a person does. */
-	if (!is_same && !(json_flag(entry, "in_place") && json_is(entry, "phase", "begun")) &&
-	    store_phase(vol, MOVE_DROPPED))
+	if (!is_same && !goes_on && store_phase(vol, MOVE_DROPPED))
 		return EXIT_REFUSED;
-	if (!is_same && json_flag(entry, "in_place"))
+	if (!is_same && in_place)
 		return 0;
 	if (await_move(vol, &outcome) || reopen(vol))
 		return EXIT_REFUSED;

@@ -31,7 +31,7 @@ const char *fingerprint_of(const json_t *status);
 int converge(struct pooled *vol, struct outcome *outcome);
 int converge_volume(const struct context *ctx, const json_t *status, struct outcome *outcome,
 		    bool waits);
-int settle_move(struct pooled *vol, const json_t *node, const struct machine *to, bool *moved);
+int settle_move(struct pooled *vol, const json_t *node, bool agrees, bool *moved);
 
 /* healer.c */
 int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct context *ctx,

@@ -123,6 +123,8 @@ const char *wait_text(const struct cluster_view *view, const json_t *status,
 		return textf("rebuilds %s after more urgent volumes", what);
 	case WAIT_COPYING:
 		return textf("is rebuilding %s", what);
+	case WAIT_OTHER_COPY:
+		return textf("keeps %s until all copies are in sync", what);
 	case WAIT_LAST_COPY:
 		return "keeps both nodes, because one may have data that no other node has";
 	}

@@ -13,6 +13,7 @@
  * @vol:	the volume
  * @to:		the machine of the new node
  * @old:	the node that the new one replaces, or NULL
+ * @like:	a node whose zone and weight the new one gets, or NULL
  * @witness:	the new node has no data
  * @async:	the new node is at another site than the primary
  * @returns:	the primary will move to that site
@@ -22,6 +23,7 @@ struct move {
 	struct pooled *vol;
 	struct machine *to;
 	const json_t *old;
+	const json_t *like;
 	bool witness;
 	bool async;
 	bool returns;

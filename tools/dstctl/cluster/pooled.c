@@ -100,6 +100,22 @@ int check_same_volume(struct pooled *vol, const json_t *machines)
 	return 0;
 }
 
+/* DST 1.0 allowed one name for several volumes. A machine without a copy must not guess. */
+static int check_only_one(struct pooled *vol, const struct machine *first, const json_t *copy)
+{
+	const struct machine *m;
+	const json_t *other;
+
+	for (m = first; m < cluster_end(&vol->cluster); m++) {
+		other = json_array_get(json_object_get(m->view, "copies"), 0);
+		if (other && !json_is(other, "uuid", json_text(copy, "uuid")))
+			return refuse_with(ENOTUNIQ, "%s and %s have different volumes %s. %s",
+					   first->name, m->name, vol->name,
+					   "Run this on the one that you mean");
+	}
+	return 0;
+}
+
 /*
  * Takes the uuid from the first copy found, beginning here. Another machine may still have the copy
  * of an earlier volume with this name, if it was away during the delete.
@@ -112,6 +128,8 @@ static int choose_uuid(struct pooled *vol)
 
 	for (m = vol->cluster.all; !vol->uuid && m < cluster_end(&vol->cluster); m++) {
 		json_array_foreach(json_object_get(m->view, "copies"), i, copy) {
+			if (vol->cluster.search == SEARCH_USED && check_only_one(vol, m, copy))
+				return EXIT_REFUSED;
 			if (!json_is(copy, "owner", HOST_OWNER))
 				return refuse("volume %s belongs to %s. Change it there", vol->name,
 					      json_text(copy, "owner"));

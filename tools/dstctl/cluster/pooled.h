@@ -8,6 +8,7 @@
 #include "cluster/catch_up.h"
 
 /* This tag is "yes" in a copy that must not stand by until its machine has the services. */
+#define UNIQUE_NAME	"unique_name"
 #define NEEDS_SERVICES	"needs_services"
 
 /**

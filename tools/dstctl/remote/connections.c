@@ -286,6 +286,14 @@ static const char *hinted_address(struct cluster *cluster, const char *name)
 	return "";
 }
 
+/* ssh may use another network than the pool. Any port tells whether a host is there. */
+static const char *ssh_address(const struct machine *machine)
+{
+	const char *at = strrchr(machine->name, '@'), *host = at ? at + 1 : machine->name;
+
+	return textf(strchr(host, ':') ? "dst://[%s]:22" : "dst://%s:22", host);
+}
+
 /* Only a machine with a pool is sure to be on the network of the pools. */
 static void give_up_dead(struct cluster *cluster, size_t first)
 {
@@ -295,13 +303,15 @@ static void give_up_dead(struct cluster *cluster, size_t first)
 	await_replies_until(cluster, now_ms() + HELLO_MS);
 	for (m = cluster->all + first; *cluster->all->pool && m < cluster_end(cluster); m++)
 		if (!m->reply && !m->away)
-			json_array_extend(addresses, WORDS(hinted_address(cluster, m->name)));
+			json_array_extend(addresses, WORDS(hinted_address(cluster, m->name),
+							   ssh_address(m)));
 	if (!json_array_size(addresses))
 		return;
 	probe_addresses(addresses);
 	await_replies_until(cluster, 0);
 	for (m = cluster->all + first; m < cluster_end(cluster); m++) {
-		if (m->reply || m->away || !is_silent(hinted_address(cluster, m->name)))
+		if (m->reply || m->away || !is_silent(hinted_address(cluster, m->name)) ||
+		    !is_silent(ssh_address(m)))
 			continue;
 		close(m->lines.fd);
 		program_end(&m->agent, 0);

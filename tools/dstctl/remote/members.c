@@ -213,7 +213,9 @@ int cluster_add_members(struct cluster *cluster)
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		any |= add_view(cluster, m, &search);
-	if (!any && (cluster->searches || (*here->pool && *json_text(here->view, "error"))))
+	if (!any && cluster->search)
+		cluster->search = SEARCH_USED;
+	if (!any && (cluster->search || (*here->pool && *json_text(here->view, "error"))))
 		search.lacks_hint = true;
 	return (search.lacks_hint && cluster_try(cluster, search.guesses)) ||
 	       cluster_try(cluster, search.keys) ||
@@ -265,13 +267,23 @@ static bool is_alive(struct cluster *cluster, const struct machine *machine)
 	return !is_silent(machine->listen) && accepts_connections(machine->listen);
 }
 
+/* The kernel of a machine whose only disk has died still answers, but its sshd does not. */
+static bool is_healed_away(struct cluster *cluster, const struct machine *machine)
+{
+	const json_t *volume = json_object_get(cluster->all->view, "volume");
+
+	return cluster->absent == ABSENT_UNUSED && is_primary_status(volume) &&
+	       !has_word(WORDS("in-sync", "syncing", "write-behind"),
+			 json_text(machine_node(machine, volume, false), "state"));
+}
+
 /* Refuses if a machine runs, but ssh can't reach it: it could use what the command changes. */
 static int check_absent_are_down(struct cluster *cluster)
 {
 	const struct machine *m;
 
-	for (m = cluster->all; !cluster->reads_only && m < cluster_end(cluster); m++)
-		if (m->away && is_alive(cluster, m))
+	for (m = cluster->all; cluster->absent != ABSENT_ANY && m < cluster_end(cluster); m++)
+		if (m->away && !is_healed_away(cluster, m) && is_alive(cluster, m))
 			return refuse_with(EHOSTUNREACH,
 					   "%s is running, but ssh can't reach it: %s. Run this on a machine with ssh to all others. If its name has changed, run 'dstctl machine rename %s NEW-NAME'",
 					   m->name, m->away, m->name);
@@ -290,7 +302,7 @@ int cluster_open(struct cluster *cluster, const char *volume, const json_t *name
 {
 	size_t known;
 
-	cluster->searches = true;
+	cluster->search = cluster->search ?: SEARCH_ALLOWED;
 	if (check_volume_name(volume) || cluster_reach(cluster, names))
 		return EXIT_REFUSED;
 	do {

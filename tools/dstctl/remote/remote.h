@@ -92,6 +92,12 @@ struct machine {
 	const json_t *view;
 };
 
+/* Which machines may be left out although they run: ssh can't reach them. */
+enum absent { ABSENT_NONE, ABSENT_UNUSED, ABSENT_ANY };
+
+/* Whether all known machines are asked, if those reached so far know nothing of the volume. */
+enum search_use { SEARCH_NEVER, SEARCH_ALLOWED, SEARCH_USED };
+
 /**
  * struct cluster - the machines of a command
  * @nr:		their number
@@ -100,10 +106,9 @@ struct machine {
  * @failures:	the error for each name that ssh has not reached
  * @also:	a second volume that each lock includes, or NULL
  * @all_keys:	the agents get the option --all-keys. A forced command of ssh ignores that
- * @reads_only:	the command changes nothing, so it may leave out a machine that is alive
+ * @absent:	ABSENT_ANY for a command that changes nothing. ABSENT_UNUSED for healing
  * @snapshots:	also reach the machines that have only snapshots of the volume
- * @searches:	ask all known machines if those reached so far know nothing of the volume.
- *		cluster_open() sets this
+ * @search:	cluster_open() allows it
  * @hides_warnings: the warnings of steps would mislead, so they are not printed
  */
 struct cluster {
@@ -113,9 +118,9 @@ struct cluster {
 	json_t *failures;
 	const char *also;
 	bool all_keys;
-	bool reads_only;
+	enum absent absent;
 	bool snapshots;
-	bool searches;
+	enum search_use search;
 	bool hides_warnings;
 };
 

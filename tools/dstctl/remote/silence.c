@@ -25,16 +25,16 @@ bool is_silent(const char *uri)
 	return when && now_ms() - json_integer_value(when) < REMEMBER_MS;
 }
 
-/* Returns a socket that connects, -1 if there is no route, or -2 if nothing can be told. */
+/* Returns a socket that connects, or -1 if nothing can be told. */
 static int begin_connection(const char *uri)
 {
-	const struct addrinfo wanted = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST };
+	const struct addrinfo wanted = { .ai_socktype = SOCK_STREAM };
 	const char *port = word_at(split(strrchr(uri, ':'), ":/"), 0);
 	struct addrinfo *found;
 	int fd, err = 0;
 
 	if (!port || getaddrinfo(host_of(uri), port, &wanted, &found))
-		return -2;
+		return -1;
 	fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) && errno != EINPROGRESS)
 		err = errno;
@@ -43,7 +43,7 @@ static int begin_connection(const char *uri)
 		return fd;
 	if (fd >= 0)
 		close(fd);
-	return err == ENETUNREACH || err == EHOSTUNREACH ? -1 : -2;
+	return -1;
 }
 
 /* A refusal is an answer, too. */
@@ -64,14 +64,14 @@ static bool answers_until(int fd, int64_t end)
 void probe_addresses(const json_t *uris)
 {
 	int64_t end = now_ms() + ANSWER_MS;
-	int files[MAX_MACHINES];
+	int files[2 * MAX_MACHINES];
 	const char *uri;
 	size_t i;
 
 	silent = silent ?: json_object();
-	for (i = 0; i < MAX_MACHINES && (uri = word_at(uris, i)); i++)
-		files[i] = is_silent(uri) ? -2 : begin_connection(uri);
-	for (i = 0; i < MAX_MACHINES && (uri = word_at(uris, i)); i++)
-		if (files[i] == -1 || (files[i] >= 0 && !answers_until(files[i], end)))
+	for (i = 0; i < 2 * MAX_MACHINES && (uri = word_at(uris, i)); i++)
+		files[i] = is_silent(uri) ? -1 : begin_connection(uri);
+	for (i = 0; i < 2 * MAX_MACHINES && (uri = word_at(uris, i)); i++)
+		if (files[i] >= 0 && !answers_until(files[i], end))
 			json_object_set_new(silent, uri, json_integer(now_ms()));
 }

@@ -154,6 +154,38 @@ static enum move_step wait_for(enum wait why, enum wait *wait)
 	return STEP_WAIT;
 }
 
+/* Returns true if the volume has all its copies, apart from the new one of its move. */
+static bool has_all_copies(const struct volume_view *volume)
+{
+	int i;
+
+	for (i = 0; i < volume->nr; i++)
+		if (i != volume->move.successor && volume->nodes[i].role == ROLE_COPY &&
+		    volume->nodes[i].condition != NODE_WORKS)
+			return false;
+	return true;
+}
+
+/* After a failover, the primary may have the copy that a rebalance was to move. */
+static bool moves_from_primary(const struct volume_view *volume, const struct node_view *old)
+{
+	return volume->move.cause == CAUSE_BALANCE && old->machine == volume->primary;
+}
+
+/* Returns a node that is due for a rebuild, and has the role of the new node; or NO_INDEX. */
+int find_lost_peer(const struct cluster_view *view, const struct volume_view *volume)
+{
+	const struct move_view *move = &volume->move;
+	int i;
+
+	for (i = 0; i < volume->nr; i++)
+		if (i != move->successor && volume->nodes[i].condition == NODE_LOST &&
+		    volume->nodes[i].role == volume->nodes[move->successor].role &&
+		    !why_node_stays(view, volume, i, CAUSE_LOST))
+			return i;
+	return NO_INDEX;
+}
+
 /* The reasons for a move may have ended since it was planned. */
 static enum move_step first_step(const struct cluster_view *view, const struct volume_view *volume,
 				 enum wait *wait)
@@ -168,6 +200,9 @@ static enum move_step first_step(const struct cluster_view *view, const struct v
 	old = &volume->nodes[move->node];
 	if (old->condition != (move->cause == CAUSE_LOST ? NODE_LOST : NODE_WORKS))
 		return STEP_FORGET;
+	if (move->cause != CAUSE_LOST &&
+	    (!has_all_copies(volume) || moves_from_primary(volume, old)))
+		return STEP_FORGET;
 	why = why_node_stays(view, volume, move->node, move->cause);
 	/* A new primary counts the delay anew. */
 	if (why && why != WAIT_DELAY)
@@ -180,6 +215,28 @@ static bool has_returned(const struct node_view *old, bool new_is_complete)
 {
 	return old->condition == NODE_WORKS ||
 	       (old->condition == NODE_SYNCING && !old->relapsed && !new_is_complete);
+}
+
+/* The new node is complete. A person or a failure may have given the old one a reason to stay. */
+static enum move_step last_step(const struct cluster_view *view, const struct volume_view *volume,
+				enum wait *wait)
+{
+	const struct move_view *move = &volume->move;
+	const struct node_view *old = &volume->nodes[move->node];
+	enum wait why = why_node_stays(view, volume, move->node, move->cause);
+
+	if (move->cause != CAUSE_LOST && !has_all_copies(volume)) {
+		if (find_lost_peer(view, volume) != NO_INDEX)
+			return STEP_REDIRECT;
+		if (old->role == ROLE_COPY)
+			return wait_for(WAIT_OTHER_COPY, wait);
+	}
+	if (why == WAIT_PERSON || why == WAIT_OFF || why == WAIT_MAINTENANCE)
+		return wait_for(why, wait);
+	if (old->irreplaceable)
+		return wait_for(WAIT_LAST_COPY, wait);
+	return moves_from_primary(volume, old) && !volume->nodes[move->successor].irreplaceable ?
+	       STEP_DROP : STEP_REMOVE;
 }
 
 /**
@@ -223,5 +280,5 @@ enum move_step next_step(const struct cluster_view *view, const struct volume_vi
 		return new->irreplaceable ? wait_for(WAIT_LAST_COPY, wait) : STEP_DROP;
 	if (!complete)
 		return wait_for(why_volume_waits(volume) ?: WAIT_COPYING, wait);
-	return old->irreplaceable ? wait_for(WAIT_LAST_COPY, wait) : STEP_REMOVE;
+	return last_step(view, volume, wait);
 }

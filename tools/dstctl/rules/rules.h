@@ -255,6 +255,7 @@ enum wait {
 	WAIT_SERVICES,
 	WAIT_SLOT,
 	WAIT_COPYING,
+	WAIT_OTHER_COPY,
 	WAIT_LAST_COPY,
 };
 
@@ -279,6 +280,7 @@ enum move_step {
 	STEP_ADD,	/* make the new node */
 	STEP_REMOVE,	/* remove the old node */
 	STEP_DROP,	/* remove the new node */
+	STEP_REDIRECT,	/* let the new node replace another one, which is lost */
 	STEP_FINISH,	/* give the new machine its role, and end the move */
 	STEP_FORGET,	/* end the move, which has changed nothing */
 };
@@ -291,6 +293,7 @@ enum wait why_node_stays(const struct cluster_view *view, const struct volume_vi
 bool is_outage(const struct cluster_view *view);
 struct decision plan_healing(const struct cluster_view *view, const struct volume_view *volume);
 void begin_move(struct cluster_view *view, struct volume_view *volume, struct decision *decision);
+int find_lost_peer(const struct cluster_view *view, const struct volume_view *volume);
 enum move_step next_step(const struct cluster_view *view, const struct volume_view *volume,
 			 enum wait *wait);
 

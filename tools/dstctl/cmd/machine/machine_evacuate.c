@@ -383,7 +383,7 @@ static int settle(struct evacuation *e)
 
 	if (!entry || e->dry_run || (!node && to != e->from))
 		return 0;
-	if (settle_move(&e->vol, to && target_of(e, to)->allowed ? node : NULL, NULL, &moved))
+	if (settle_move(&e->vol, node, to && target_of(e, to)->allowed, &moved))
 		return EXIT_REFUSED;
 	if (moved)
 		json_object_set_new(e->entry, "to", json_string(to->name));

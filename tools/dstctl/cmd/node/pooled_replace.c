@@ -169,6 +169,23 @@ static int begin_replacement(struct move *move, uint64_t number)
 	return move_begin(move);
 }
 
+/* A command that is sure to fail must not cost the volume a rebuild that runs. */
+static int make_way(struct move *move, uint64_t number, bool *moved)
+{
+	struct pooled *vol = move->vol;
+	const json_t *entry = move_of(all_settings(&vol->cluster), vol->uuid);
+	const json_t *node = vol->ctx->args[1] ? json_node(vol->volume, number) : NULL;
+	uint64_t size = json_flag(node, "witness") ? 0 : json_number(node, "size");
+
+	*moved = false;
+	if (!entry)
+		return 0;
+	if (vol->ctx->args[1] && !node)
+		return refuse_number(vol);
+	return check_fits(vol, move->to, size) ||
+	       settle_move(vol, node, json_is(entry, "pool", move->to->pool), moved);
+}
+
 /* Without a second argument, the new node replaces none. */
 int pooled_replace(struct context *ctx)
 {
@@ -186,7 +203,7 @@ int pooled_replace(struct context *ctx)
 		return EXIT_REFUSED;
 	move.to = cluster_find(&vol.cluster, option(ctx, "on"));
 	had_failover = can_fail_over(vol.volume);
-	if (settle_move(&vol, ctx->args[1] ? json_node(vol.volume, number) : NULL, move.to, &moved))
+	if (make_way(&move, number, &moved))
 		return EXIT_REFUSED;
 	if (!moved && ((ctx->args[1] ? begin_replacement(&move, number) : begin_addition(&move)) ||
 		       move_complete(&move)))

@@ -11,7 +11,8 @@ static struct cluster cluster;
 
 static int reach(const struct context *ctx)
 {
-	cluster.reads_only = !has_word(WORDS("delete", "rename"), ctx->command->verb);
+	if (!has_word(WORDS("delete", "rename"), ctx->command->verb))
+		cluster.absent = ABSENT_ANY;
 	return reach_snapshots(&cluster, ctx->args[0], machines_in(ctx, "on"));
 }
 

@@ -23,7 +23,7 @@ static int find_primary(struct pooled *vol, const struct context *ctx)
 	struct cluster *cluster = &vol->cluster;
 	size_t known;
 
-	cluster->searches = true;
+	cluster->search = SEARCH_ALLOWED;
 	if (cluster_reach(cluster, NULL))
 		return EXIT_REFUSED;
 	do {
@@ -75,11 +75,13 @@ static int print_remote(struct pooled *vol)
 int show_elsewhere(const struct context *ctx)
 {
 	static struct pooled vol;
+	bool found;
 
-	if (!knows_machines() || !dstb_name_len(ctx->args[0], DST_VOLUME_NAME_MAX + 1) ||
-	    strchr("-._", *ctx->args[0]) || find_primary(&vol, ctx) || !vol.primary)
-		return refused(ctx);
-	return print_remote(&vol);
+	mute_errors(true);
+	found = knows_machines() && dstb_name_len(ctx->args[0], DST_VOLUME_NAME_MAX + 1) &&
+		!strchr("-._", *ctx->args[0]) && !find_primary(&vol, ctx) && vol.primary;
+	mute_errors(false);
+	return found ? print_remote(&vol) : refused(ctx);
 }
 
 /**

@@ -221,7 +221,8 @@ static int make_copies(struct creation *c, bool here)
 		command = create_words(&c->vol, disk_size(c, i), i >= c->nr_data, c->names);
 		json_array_extend(command,
 				  WORDS(textf("--tag=first_size=%ju", (uintmax_t)c->size),
-					textf("--tag=request=%s", request_of(c))));
+					textf("--tag=request=%s", request_of(c)),
+					"--tag=" UNIQUE_NAME "=yes"));
 		if (is_async_at(c, i))
 			json_array_extend(command, WORDS("--tag=async=yes"));
 		if (!i && option(c->vol.ctx, "prefer"))

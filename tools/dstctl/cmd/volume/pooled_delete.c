@@ -229,6 +229,22 @@ static int report(struct pooled *vol, const json_t *note, const json_t *gone)
 	return 0;
 }
 
+/* With DST 1.0, other machines may have got the same name. A repeated delete must spare them. */
+static int check_is_meant(struct pooled *vol)
+{
+	const struct machine *m, *holder = NULL;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		if (json_is(copy_on(vol, m), UNIQUE_NAME, "yes"))
+			return 0;
+		holder = holder ?: copy_on(vol, m) ? m : NULL;
+	}
+	if (!holder || vol->cluster.search != SEARCH_USED || option(vol->ctx, "on"))
+		return 0;
+	return refuse_with(ENOENT, "this machine has no volume %s. %s %s, add --on %s", vol->name,
+			   "To delete the one on", holder->name, holder->name);
+}
+
 int volume_delete(struct context *ctx)
 {
 	json_t *gone = kept(json_array()), *note;
@@ -242,6 +258,8 @@ int volume_delete(struct context *ctx)
 	for (i = 1; !vol.uuid && i < vol.cluster.nr; i++)
 		if (check_usable(&vol.cluster.all[i]))
 			return EXIT_REFUSED;
+	if (check_is_meant(&vol))
+		return EXIT_REFUSED;
 	if (check_exists(&vol) || check_unused(&vol))
 		return has_copy_in(&vol, "deleting") ? unmark(&vol) : EXIT_REFUSED;
 	note = note_new(&vol.cluster, NOTE_DELETE_VOLUME, vol.name, vol.uuid);
