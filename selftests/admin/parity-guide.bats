@@ -30,7 +30,7 @@ on_machine() { in_ns "$1" sh -c "${2/\/dev\/sd//dev/$1-}"; }
 	page=howto-cluster.md section "Set up"
 	step
 	step
-	section "Make a volume"
+	section "On whole disks"
 	step
 	defer on alpha volume stop data --force
 	step

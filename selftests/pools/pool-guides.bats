@@ -109,6 +109,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	steps "Plan a long downtime" 2
 	steps "Change the delay, or turn healing off" 3
 	steps Rebalance 2
+	page=parity.md steps "Make a volume" 1
 }
 
 @test "the guide changes the disks of a pool" {
