@@ -24,8 +24,8 @@ fail_over() {
 	for m in $(seq "$1"); do
 		cable "$m" delay 50us rate "${gbit}gbit"
 		disk "d$m" 256
-		on "$m" dstctl export add "e$m" "/dev/d$m" --listen "192.0.2.$m" --allow 192.0.2.0/24
-		nodes+=("dst://192.0.2.$m/e$m")
+		on "$m" dstctl export add "e$m" "/dev/d$m" --listen "192.0.2.$m" --allow key:k --encryption "${encryption:-on}"
+		nodes+=("dst://192.0.2.$m/e$m?key=k")
 	done
 	on 1 dstctl volume create v export:e1 "${nodes[@]:1}" --size 64M --max-size 1T --failover 10 --policy "${@:2}"
 	on 2 dstctl volume attach v
