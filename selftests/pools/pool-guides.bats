@@ -99,6 +99,7 @@ kept() { has_filling "$(device_of "$@")"; }
 }
 
 @test "the guide makes a cluster, and uses a volume on a machine without a copy" {
+	policies spread
 	bytes=10G pools alpha beta gamma delta
 	page=cluster.md
 	steps "Add machines" 3

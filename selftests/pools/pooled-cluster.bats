@@ -112,7 +112,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	refused 'different volumes v' on w volume resize v --size 16M
 	refused 'no volume v runs' on w volume show v
 	# A volume of DST 1.0 lacks this tag.
-	inside b lvchange -qq --deltag dst.unique_name=yes "dst_b/$(copy_of b)"
+	inside b lvchange -qq --deltag dst.unique_name=yes "dst_b/dst-$(copy_of b)"
 	on a volume delete v
 	refused 'add --on b' on a volume delete v
 	equal copies "$(holders)" b
