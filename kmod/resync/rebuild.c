@@ -231,6 +231,9 @@ static int erase(struct dstb_copier *copier)
 		if (!dstb_row_error(s, row))
 			continue;
 		shards = (row->want | dstb_data_shards(geo)) & ~row->valid;
+		if (!dstb_sums_are_stored(sync->wi->sums, row->address, DST_DISK_ROW) &&
+		    !dstb_sums_store(sync->wi->sums))
+			return -EAGAIN;
 		news = !dstb_erased_shards(sync->wi, row->address);
 		if (!dstb_erasures_add(sync->wi, row->address, shards))
 			return -EIO;
@@ -338,9 +341,14 @@ bool dstb_rebuild_erased(struct dstb_copier *copier)
 
 	if (read_shards(copier, shards) == -EAGAIN)
 		return false;
-	/* Without parity, the data that is missing must show as lost. */
+	/*
+	 * Without parity, the data that is missing must show as lost. An erased shard must match
+	 * its stored sum (C21), so this waits for the write-back.
+	 */
 	shard = dstb_data_shards(&wi->set->map.geo) & ~row->valid & ~shards;
-	if (shard && shards & ~row->valid && dstb_erasures_add(wi, copier->address, shard))
+	if (shard && shards & ~row->valid &&
+	    dstb_sums_are_stored(wi->sums, copier->address, DST_DISK_ROW) &&
+	    dstb_erasures_add(wi, copier->address, shard))
 		dstb_nodes_kick_commit(wi->set);
 	shards &= row->valid;
 	for (i = 0; i < copier->place.nr_legs; i++) {

@@ -103,6 +103,7 @@ lose() {
 	power_cut
 	again v "${disks[@]}"
 	in_sync v
+	cmp <(block 33) <(block 33 "$new")
 	both 33
 	sim "$node" mend 0
 	got "$old" /dev/dst/v
