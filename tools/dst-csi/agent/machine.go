@@ -34,8 +34,8 @@ func (a *Agent) renewLease(ctx context.Context) error {
 		defer cancel()
 		now := metav1.NowMicro()
 		lease := &coordination.Lease{
-			ObjectMeta: metav1.ObjectMeta{Namespace: a.Namespace, Name: "machine-" + a.Machine},
-			Spec:       coordination.LeaseSpec{HolderIdentity: &a.Machine, RenewTime: &now},
+			Namespace: a.Namespace, Name: "machine-" + a.Machine,
+			Spec: coordination.LeaseSpec{HolderIdentity: &a.Machine, RenewTime: &now},
 		}
 		patch := fmt.Appendf(nil, `{"spec": {"renewTime": %q}}`, now.UTC().Format(metav1.RFC3339Micro))
 		err := a.client.Patch(ctx, lease, client.RawPatch(types.MergePatchType, patch))

@@ -251,11 +251,11 @@ func (c *Controller) reconcileMachine(ctx context.Context, m *machine) error {
 		if m.silence <= time.Minute {
 			return nil
 		}
-		lease := &coordination.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: "machine-" + m.name}}
+		lease := &coordination.Lease{Namespace: c.Namespace, Name: "machine-" + m.name}
 		return errors.Join(client.IgnoreNotFound(c.client.Delete(ctx, lease)),
-			client.IgnoreNotFound(c.client.Delete(ctx, &api.DstMachine{ObjectMeta: metav1.ObjectMeta{Name: m.name}})))
+			client.IgnoreNotFound(c.client.Delete(ctx, &api.DstMachine{Name: m.name})))
 	}
-	node := &core.Node{ObjectMeta: metav1.ObjectMeta{Name: m.name}}
+	node := &core.Node{Name: m.name}
 	if m.Problem != "" && !api.SameProblem(m.Problem, c.problems[m.name]) && c.client.Get(ctx, client.ObjectKeyFromObject(node), node) == nil {
 		c.events.Event(node, core.EventTypeWarning, "PoolProblem", "DST puts no new copies here: "+m.Problem)
 	}

@@ -14,7 +14,6 @@ import (
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"dst.internal/csi/api"
@@ -91,7 +90,7 @@ func recoverSnapshots(ctx context.Context, c client.Client, machines []api.DstMa
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
-		s := &api.DstSnapshot{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: latest[name].Spec}
+		s := &api.DstSnapshot{Name: name, Spec: latest[name].Spec}
 		failed := errors.Join(client.IgnoreAlreadyExists(c.Create(ctx, s)), c.Get(ctx, client.ObjectKeyFromObject(s), s))
 		if failed == nil && s.Spec.Recovered && s.Status.Attempt == nil {
 			failed = api.PatchStatus(ctx, c, s, api.Fields{"attempt": latest[name].Attempt})
@@ -125,7 +124,7 @@ func recoverClaim(ctx context.Context, c client.Client, v *api.DstVolume, out io
 	if err != nil && c.Get(ctx, client.ObjectKeyFromObject(pv), pv) == nil && (pv.Spec.ClaimRef == nil || pv.Spec.ClaimRef.UID != "") {
 		return nil
 	}
-	err = errors.Join(client.IgnoreAlreadyExists(c.Create(ctx, &core.Namespace{ObjectMeta: metav1.ObjectMeta{Name: claim.Namespace}})),
+	err = errors.Join(client.IgnoreAlreadyExists(c.Create(ctx, &core.Namespace{Name: claim.Namespace})),
 		client.IgnoreAlreadyExists(c.Create(ctx, claim)))
 	if err == nil {
 		fmt.Fprintf(out, "%s: back, %s, with %d of its %d replicas\n", claimName(v), quantity(v.Spec.Size),
@@ -147,8 +146,8 @@ func objectsFor(v *api.DstVolume) (*core.PersistentVolume, *core.PersistentVolum
 	modes := []core.PersistentVolumeAccessMode{cmp.Or(core.PersistentVolumeAccessMode(c.Access), access)}
 	size := core.ResourceList{core.ResourceStorage: *resource.NewQuantity(v.Spec.Size, resource.BinarySI)}
 	pv := &core.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: cmp.Or(v.Spec.Request, v.Name),
-			Annotations: map[string]string{"pv.kubernetes.io/provisioned-by": api.Driver}},
+		Name:        cmp.Or(v.Spec.Request, v.Name),
+		Annotations: map[string]string{"pv.kubernetes.io/provisioned-by": api.Driver},
 		Spec: core.PersistentVolumeSpec{
 			Capacity: size, AccessModes: modes, VolumeMode: &mode, StorageClassName: c.Class,
 			PersistentVolumeReclaimPolicy: core.PersistentVolumeReclaimRetain,
@@ -160,7 +159,7 @@ func objectsFor(v *api.DstVolume) (*core.PersistentVolume, *core.PersistentVolum
 				CSI: &core.CSIPersistentVolumeSource{Driver: api.Driver, VolumeHandle: v.Name, FSType: c.FSType}},
 		}}
 	return pv, &core.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: c.Name},
+		Namespace: c.Namespace, Name: c.Name,
 		Spec: core.PersistentVolumeClaimSpec{AccessModes: modes, VolumeMode: &mode, StorageClassName: &c.Class, VolumeName: pv.Name,
 			Resources: core.VolumeResourceRequirements{Requests: size}}}
 }

@@ -64,7 +64,7 @@ func clusterOf(free ...int64) *cluster {
 	c := &cluster{machines: map[string]*machine{}, now: time.Unix(1e9, 0)}
 	for i, bytes := range free {
 		name := fmt.Sprint("n", i)
-		c.machines[name] = &machine{name: name, MachineStatus: api.MachineStatus{Address: name, Free: bytes}}
+		c.machines[name] = &machine{name: name, Address: name, Free: bytes}
 	}
 	return c
 }
@@ -76,7 +76,7 @@ func TestCapacityCanBePlaced(t *testing.T) {
 		for range random.IntN(6) {
 			free = append(free, random.Int64N(1<<(20+random.IntN(25))))
 		}
-		c, spec := clusterOf(free...), api.VolumeSpec{Identity: api.Identity{Copies: 1 + random.IntN(3)}}
+		c, spec := clusterOf(free...), api.VolumeSpec{Copies: 1 + random.IntN(3)}
 		if spec.Size = c.capacity(spec.Identity); spec.Size > 0 && !c.place(&spec, fmt.Sprint("n", random.IntN(6))) {
 			t.Fatalf("%d copies of %d bytes do not fit into %v", spec.Copies, spec.Size, free)
 		}
@@ -266,7 +266,7 @@ func TestLeastCopies(t *testing.T) {
 		{[]int64{large}, 1, 1}, {[]int64{large}, 2, 0}, {[]int64{large, small, small}, 2, 0}, {[]int64{large, large}, 2, 2},
 		{[]int64{large, large, small}, 2, 2}, {[]int64{large, large}, 3, 2}, {[]int64{large, large, small}, 3, 0},
 	} {
-		spec := api.VolumeSpec{Identity: api.Identity{Copies: test.copies, Size: 1 << 30}}
+		spec := api.VolumeSpec{Copies: test.copies, Size: 1 << 30}
 		if replicas := boolToInt(clusterOf(test.free...).place(&spec, "")) * len(spec.Replicas); replicas != test.replicas {
 			t.Errorf("%d copies in %v: %d replicas", test.copies, test.free, replicas)
 		}

@@ -21,7 +21,6 @@ import (
 	"google.golang.org/grpc/status"
 	core "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"dst.internal/csi/api"
@@ -86,11 +85,11 @@ func (e *test) provision(c claim) *claim {
 	e.Helper()
 	size := core.ResourceList{core.ResourceStorage: resource.MustParse("64Mi")}
 	modes := []core.PersistentVolumeAccessMode{core.ReadWriteOnce}
-	e.must(kube.Create(ctx, &core.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: c.name},
+	e.must(kube.Create(ctx, &core.PersistentVolumeClaim{Namespace: "default", Name: c.name,
 		Spec: core.PersistentVolumeClaimSpec{AccessModes: modes, VolumeName: "pvc-" + c.name, StorageClassName: new("dst"),
 			Resources: core.VolumeResourceRequirements{Requests: size}}}))
 	e.retry(4*time.Minute, c.create)
-	e.must(kube.Create(ctx, &core.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pvc-" + c.name},
+	e.must(kube.Create(ctx, &core.PersistentVolume{Name: "pvc-" + c.name,
 		Spec: core.PersistentVolumeSpec{AccessModes: modes, Capacity: size, PersistentVolumeSource: core.PersistentVolumeSource{
 			CSI: &core.CSIPersistentVolumeSource{Driver: api.Driver, VolumeHandle: c.id}}}}))
 	return &c
@@ -131,11 +130,11 @@ func (e *test) refused(err error, code codes.Code, text string) {
 
 // pod makes a pod with some claims. No kubelet runs it.
 func (e *test) pod(name, machine string, claims ...*claim) *core.Pod {
-	pod := &core.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+	pod := &core.Pod{Namespace: "default", Name: name,
 		Spec: core.PodSpec{NodeName: machine, Containers: []core.Container{{Name: "c", Image: "none"}}}}
 	for _, c := range claims {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, core.Volume{Name: c.name,
-			VolumeSource: core.VolumeSource{PersistentVolumeClaim: &core.PersistentVolumeClaimVolumeSource{ClaimName: c.name}}})
+			PersistentVolumeClaim: &core.PersistentVolumeClaimVolumeSource{ClaimName: c.name}})
 	}
 	e.must(kube.Create(ctx, pod))
 	return pod

@@ -14,7 +14,6 @@ import (
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	core "k8s.io/api/core/v1"
 	policy "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"dst.internal/csi/api"
@@ -296,7 +295,7 @@ func TestDeletionAfterItsMachinesAreGone(t *testing.T) {
 	e.use(c, "n5")
 	for _, name := range []string{"n1", "n5"} {
 		e.powerOff(name)
-		e.must(kube.Delete(ctx, &core.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}))
+		e.must(kube.Delete(ctx, &core.Node{Name: name}))
 	}
 	time.Sleep(75 * time.Second)
 	copyName := api.CopyName(c.id, e.volume(c).Spec.UUID)

@@ -24,7 +24,6 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 	core "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
@@ -133,7 +132,7 @@ func begin(t *testing.T) *test {
 func (e *test) restore() {
 	e.sh("mend")
 	for i, name := range machines {
-		node := &core.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{core.LabelTopologyZone: fmt.Sprint(i % 3)}}}
+		node := &core.Node{Name: name, Labels: map[string]string{core.LabelTopologyZone: fmt.Sprint(i % 3)}}
 		e.must(client.IgnoreAlreadyExists(kube.Create(ctx, node)))
 		e.patchNode(name, `{"metadata": {"annotations": null}, "spec": {"unschedulable": null, "taints": null}}`)
 		start(name)
@@ -232,7 +231,7 @@ func (e *test) until(limit time.Duration, what string, done func() bool) {
 
 func (e *test) patchNode(name, patch string) {
 	e.Helper()
-	e.must(kube.Patch(ctx, &core.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, client.RawPatch(types.MergePatchType, []byte(patch))))
+	e.must(kube.Patch(ctx, &core.Node{Name: name}, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 func (e *test) isTainted(name string) bool {
