@@ -142,18 +142,26 @@ static u64 room_on(const struct resize *z, const struct dstb_node *node)
 				       z->fit || (z->capacity && !z->c.vol->sums.on));
 }
 
-/* Gives no node more slots than the volume has extents, unless a later one is in use. */
+/*
+ * Gives no node more slots than the volume has extents, unless a later one is in use. A node that
+ * is away will grow like the largest one.
+ */
 static void fit_sizes(struct resize *z)
 {
 	const struct dstb_node_set *set = &z->c.vol->set;
 	const struct dstb_geometry *geo = &set->map.geo;
 	u64 nr = dstb_geometry_extents(geo, z->capacity), end = dstb_extent_sectors(geo, nr), *size;
 	struct dstb_extent entry;
+	u64 largest = 0;
 	u32 extent, i;
 
+	for (i = 0; i < set->nr_data; i++) {
+		z->sizes[i] = min(z->sizes[i], end);
+		largest = max(largest, z->sizes[i]);
+	}
 	for (i = 0; i < set->nr_data; i++)
-		if (z->sizes[i] > end || (is_given_up(set->nodes[i]) && nr > geo->nr_extents))
-			z->sizes[i] = end;
+		if (is_given_up(set->nodes[i]) && nr > geo->nr_extents)
+			z->sizes[i] = largest;
 	for (extent = 0; extent < min_t(u64, nr, geo->nr_extents); extent++) {
 		dstb_map_get(&set->map, extent, &entry);
 		for (i = 0; i < entry.nr; i++) {
