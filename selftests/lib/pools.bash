@@ -54,6 +54,11 @@ _forget() {
 	for name in $(on "$1" export list | awk '/dst-/ { print $1 }'); do on "$1" export remove "$name" --force 2> /dev/null; done
 	for name in /dev/mapper/dst+*."dst_$1"; do [ ! -e "$name" ] || dmsetup remove --noudevsync "$name"; done
 	[ ! -e "/dev/mapper/dst_$1-pool_tdata" ] || DM_DISABLE_UDEV=1 vgchange "${_only_loops[@]}" -qq -an "dst_$1"
+	# The further pools may lie on disks that have died, so this does without LVM.
+	for _ in 1 2 3 4; do
+		for name in /dev/mapper/dst_"$1"_*; do [ ! -e "$name" ] || DM_DISABLE_UDEV=1 dmsetup remove "$name" 2> /dev/null || :; done
+	done
+	rm -rf /dev/dst_"$1"_*
 }
 
 # pool MACHINE [OPTION...]: makes its pool

@@ -113,6 +113,19 @@ kept() { has_filling "$(device_of "$@")"; }
 	page=parity.md steps "Make a volume" 1
 }
 
+@test "the guide gives machines a second pool, and moves a volume" {
+	local m
+	declare -gA second
+	for m in alpha beta; do second[$m]=$(loop_disk "$m-c" 10G); done
+	bytes=10G pools alpha beta gamma
+	on_machine() { inside "$1" sh -c "$(sed "s|/dev/sdb|${pv[$1]}|; s|/dev/sdc|${second[$1]}|" <<< "$2")"; }
+	page=pools.md
+	steps "Several pools" 3
+	filled alpha backups
+	step
+	kept alpha backups
+}
+
 @test "the guide changes the disks of a pool" {
 	requires module dm_mirror
 	sdc=$(loop_disk sdc 64M) sdd=$(loop_disk sdd 64M)

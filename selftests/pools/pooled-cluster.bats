@@ -119,3 +119,40 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	on a volume delete v --on b
 	equal copies "$(holders)" ""
 }
+
+@test "a volume with spread or parity reserves its share, and keeps its room through each change" {
+	local options
+	policies spread
+	pools a b w c d
+	for options in '--param spare=0' '--param copies=2' '--param data=2 --param parity=1' '--param data=2 --param parity=1 --param spare=0'; do
+		# shellcheck disable=SC2086 # several words
+		on a volume create v --size 280M --on a,b,w,c,d --policy spread $options
+		fill a
+		on a volume resize v --size 300M
+		[[ $options == *spare=0 ]] || equal room "$(on a volume show v --json | jq .room_to_heal)" true
+		on a node remove v 4
+		on a node add v --on d
+		on a volume resize v --size 100M --shrink --accept-data-loss
+		all_well a
+		intact a
+		on a volume delete v
+	done
+}
+
+@test "shares grow for more copies, and on a machine that has missed a growth" {
+	warning_allow 'gets the new size' 'will keep only 2'
+	policies spread
+	pools a b w c d
+	on a volume create v --size 100M --on a,b,w,c,d --policy spread
+	fill a
+	on b volume set v --param copies=3 --wait
+	on a volume set v --param copies=2 --wait
+	crash d
+	isolate d
+	on a volume resize v --size 300M
+	reconnect d
+	restore d
+	tick a d
+	all_well a d
+	intact a
+}

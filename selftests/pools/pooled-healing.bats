@@ -198,6 +198,14 @@ begin_slowly() {
 	intact a
 }
 
+@test "a primary rebuilds a lost copy before a lost witness" {
+	cluster c
+	on a volume create later --size 8M --on a,w --witness-on b
+	lose w
+	run -0 tick a
+	[[ ${lines[0]} == 'later: the copy on w '* && $output == *'v: the witness on w '* ]]
+}
+
 @test "a mistyped command keeps a rebuild, and a late maintenance keeps the old node" {
 	warning_allow 'learns of this'
 	cluster c

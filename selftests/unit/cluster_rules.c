@@ -18,6 +18,7 @@
 static struct cluster_view view;
 static struct volume_view volumes[MAX_VOLUMES];
 static unsigned int seed;
+static const char *class;	/* of the volumes in this cluster */
 /* How often the interesting cases came up. A generator that never reaches them tests nothing. */
 static unsigned int placed, refused, healed, waits[WAIT_LAST_COPY + 1], steps[STEP_FORGET + 1];
 
@@ -41,11 +42,28 @@ static bool one_in(int n)
 
 static void equal_machines(int nr)
 {
+	class = "";
 	view = (struct cluster_view){ .nr = nr, .heals = true, .heal_after_ms = DELAY_MS };
 	while (nr--)
 		view.machines[nr] = (struct machine_view){
-			.name = "m", .zone = "", .limit = 1000 * GIB, .block_size = 512,
+			.name = "m", .zone = "", .nr_pools = 1,
+			.pools = { { .class = "", .limit = 1000 * GIB, .block_size = 512 } },
 		};
+}
+
+static void random_pools(struct machine_view *m)
+{
+	uint32_t block_size = one_in(10) ? 4096 : 512;
+	struct pool_view *pool;
+
+	m->nr_pools = 1 + below(3);
+	for (pool = m->pools; pool < m->pools + m->nr_pools; pool++) {
+		pool->class = one_in(2) ? "hdd" : "nvme";
+		pool->by_class_only = strcmp(pool->class, m->pools->class);
+		pool->limit = (uint64_t)(10 + below(200)) * GIB;
+		pool->demand = pool->limit / 10 * (uint64_t)below(11);
+		pool->block_size = block_size;
+	}
 }
 
 static void random_machines(void)
@@ -63,16 +81,35 @@ static void random_machines(void)
 		m->second_site = one_in(20);
 		m->healed_away = m->state == MACHINE_AWAY && one_in(3);
 		m->is_old = one_in(10);
-		m->limit = (uint64_t)(10 + below(200)) * GIB;
-		m->demand = m->limit / 10 * (uint64_t)below(11);
-		m->block_size = one_in(10) ? 4096 : 512;
+		random_pools(m);
 	}
+	class = one_in(3) ? "hdd" : "";
 }
 
-static bool takes_nodes(const struct machine_view *m, uint64_t bytes)
+static bool has_room(const struct machine_view *m, uint64_t bytes, bool witness)
+{
+	const struct pool_view *pool;
+
+	for (pool = m->pools; pool < m->pools + m->nr_pools; pool++)
+		if (pool->demand + bytes <= pool->limit &&
+		    (witness || !strcmp(pool->class, *class ? class : m->pools->class)))
+			return true;
+	return false;
+}
+
+static bool takes_nodes(const struct machine_view *m, uint64_t bytes, bool witness)
 {
 	return m->state == MACHINE_WELL && !m->maintenance && !m->evacuated && !m->second_site &&
-	       m->demand + bytes <= m->limit;
+	       has_room(m, bytes, witness);
+}
+
+/* A machine that is away may have any class. */
+static bool may_hold(int machine)
+{
+	struct cluster_view one = { .nr = 1, .machines = { view.machines[machine] } };
+
+	return count_hosts(&one) &&
+	       (one.machines->state != MACHINE_WELL || has_room(one.machines, 0, false));
 }
 
 static bool same_zone(int a, int b)
@@ -87,12 +124,8 @@ static int count_zones(void)
 	bool is_new;
 
 	for (i = 0; i < view.nr; i++) {
-		struct cluster_view one = { .nr = 1, .machines = { view.machines[i] } };
-
-		for (is_new = count_hosts(&one), k = 0; is_new && k < i; k++) {
-			one.machines[0] = view.machines[k];
-			is_new = !same_zone(i, k) || !count_hosts(&one);
-		}
+		for (is_new = may_hold(i), k = 0; is_new && k < i; k++)
+			is_new = !same_zone(i, k) || !may_hold(k);
 		zones += is_new;
 	}
 	return zones;
@@ -108,10 +141,11 @@ static void check_placement(void)
 	int fitting = 0, zones, i, k;
 
 	random_machines();
+	p.wish.class = class;
 	before = view;
 	zones = count_zones();
 	for (i = 0; i < view.nr; i++)
-		fitting += takes_nodes(&view.machines[i], p.copy_bytes);
+		fitting += takes_nodes(&view.machines[i], p.copy_bytes, false);
 	if (!place_volume(&view, &p)) {
 		MUST(zones < count_hosts(&view) || fitting < p.copies + p.witnesses);
 		for (i = 0; i < view.nr; i++)
@@ -123,7 +157,7 @@ static void check_placement(void)
 	MUST(p.nr == p.copies + p.witnesses);
 	for (i = 0; i < p.nr; i++) {
 		MUST(takes_nodes(&before.machines[p.machines[i]],
-				 i < p.copies ? p.copy_bytes : p.witness_bytes));
+				 i < p.copies ? p.copy_bytes : p.witness_bytes, i >= p.copies));
 		for (k = 0; k < i; k++) {
 			MUST(p.machines[i] != p.machines[k]);
 			MUST(i >= p.copies || zones < p.copies ||
@@ -237,7 +271,7 @@ static void random_volume(struct volume_view *v, int nr)
 		.activity = one_in(6) ? 1 + below(3) : VOLUME_IDLE, .heals = !one_in(15),
 		.can_rebuild = !one_in(15), .moving = one_in(8), .has_services = one_in(3),
 		.copy_bytes = (uint64_t)(1 + below(40)) * GIB, .witness_bytes = GIB,
-		.block_size = 512, .nr = nr,
+		.block_size = 512, .class = class, .nr = nr,
 	};
 	for (i = 0; i < view.nr; i++)
 		v->marks[i] = (one_in(3) ? MARK_SERVICES : 0) | (one_in(12) ? MARK_TAKEN : 0);
@@ -286,8 +320,8 @@ static bool may_get(const struct volume_view *v, const struct node_view *n, int 
 	if (to < v->nr || v->marks[to] & MARK_TAKEN)
 		return false;
 	if (n->role == ROLE_WITNESS)
-		return takes_nodes(m, v->witness_bytes);
-	return takes_nodes(m, v->copy_bytes) && m->block_size <= v->block_size &&
+		return takes_nodes(m, v->witness_bytes, true);
+	return takes_nodes(m, v->copy_bytes, false) && m->pools->block_size <= v->block_size &&
 	       !(m->is_old && v->has_services && !(v->marks[to] & MARK_SERVICES));
 }
 

@@ -63,6 +63,7 @@ static const struct option_def volume_create_options[] = {
 	  .help = "with --on: these get a copy that writes do not wait for, at a second site" },
 	{ .name = "copies", .arg = "NUMBER", .help = "if DST chooses the machines (default 2)" },
 	{ .name = "parity", .arg = "DATA+PARITY", .help = "shards in place of copies, as in 4+2" },
+	{ .name = "class", .arg = "NAME", .help = "use only pools of this class, such as nvme" },
 	{ .name = "dry-run", .help = "only say which machines DST would choose, and why" },
 	{ .name = "uuid", .arg = "UUID", .help = "of the volume (default: a random one)" },
 	{ .name = "size", .arg = "SIZE",
@@ -172,6 +173,8 @@ static const struct option_def volume_set_options[] = {
 	  .help = "a standby takes over after this silence, 10 to 3600, or 0 for never" },
 	{ .name = "heal", .arg = "on|off",
 	  .help = "in pools: DST may move its nodes, to heal or to rebalance (default on)" },
+	{ .name = "class", .arg = "NAME",
+	  .help = "move its copies to pools of this class, or with 'none' to the default pools" },
 	{ .name = "local", .help = "with --failover: attach no standbys to a volume in pools" },
 	{ .name = "name",
 	  .arg = "NAME",
@@ -495,8 +498,10 @@ static const struct option_def snapshot_create_options[] = {
 };
 
 static const struct option_def pool_create_options[] = {
-	{ .name = "listen", .arg = "URI", .needed = true,
-	  .help = "the address at which other machines reach this one" },
+	{ .name = "listen", .arg = "URI", .needed = true, .own_check = true,
+	  .help = "the address at which other machines reach all pools of this one" },
+	{ .name = "class", .arg = "NAME",
+	  .help = "such as nvme or hdd. With blank disks, this makes one more pool" },
 	{ .name = "allow", .arg = "WHO", .repeat = true,
 	  .help = "accept keys only from this ADDRESS[/LENGTH] (default: any)" },
 	{ .name = "key", .arg = "NAME",
@@ -511,7 +516,15 @@ static const struct option_def pool_create_options[] = {
 	{ 0 },
 };
 
+static const char pool_help[] = "if there are several: its name, its group, or its class";
+
+static const struct option_def pool_remove_options[] = {
+	{ .name = "pool", .arg = "NAME", .help = pool_help },
+	{ 0 },
+};
+
 static const struct option_def pool_add_options[] = {
+	{ .name = "pool", .arg = "NAME", .help = pool_help },
 	{ .name = "overwrite", .help = overwrite_help },
 	{ 0 },
 };
@@ -532,6 +545,12 @@ static const struct option_def copy_create_options[] = {
 static const struct option_def copy_grow_options[] = {
 	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
 	{ .name = "max-size", .arg = "SIZE", .help = copy_max_help },
+	{ 0 },
+};
+
+static const struct option_def copy_move_options[] = {
+	{ .name = "class", .arg = "NAME", .needed = true, .help = "of the other pool, or 'none'" },
+	{ .name = "dry-run", .help = "only check whether it can move" },
 	{ 0 },
 };
 
@@ -735,13 +754,13 @@ const struct command all_commands[] = {
 	{ "pool", "replace", "DEV NEW-DEV", 2, 2,
 	  "move the data of a disk to a new one, and take the old disk out of the pool",
 	  pool_add_options, pool_replace },
-	{ "pool", "list", "", 0, 0, "show the health and the fill of the pool in one line",
+	{ "pool", "list", "", 0, 0, "show the health and the fill of each pool in one line",
 	  no_options, pool_list },
 	{ "pool", "show", "[VOL]", 0, 1, "show how full the pool is, and its copies", no_options,
 	  pool_show },
 	{ "pool", "remove", "[DEV]", 0, 1,
 	  "take a disk out of the pool. Without one, stop using a pool that is empty or lost",
-	  no_options, pool_remove },
+	  pool_remove_options, pool_remove },
 	{ "pool", "probe", "COPY ADDRESS...", 2, -1,
 	  "test that this machine can connect to a copy in other pools", no_options, pool_probe },
 	{ "pool", "serve", "", 0, 0, "run steps for a command on another machine. ssh starts this",
@@ -776,6 +795,8 @@ const struct command all_commands[] = {
 	  copy_grow },
 	{ "copy", "shrink", "COPY", 1, 1, "give the unused end of a copy back to the pool",
 	  copy_shrink_options, copy_shrink },
+	{ "copy", "move", "COPY", 1, 1, "take a copy to another pool of this machine",
+	  copy_move_options, copy_move },
 	{ "copy", "rename", "NEW", 1, 1, "give a volume another name in this pool only",
 	  copy_rename_options, copy_rename },
 	{ "copy", "start", "COPY", 1, 1, "start or attach the volume of a copy, if a boot would",

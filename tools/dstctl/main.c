@@ -42,6 +42,7 @@ static int run(struct context *ctx, int argc, char **argv)
 	if (!ctx->dst)
 		return refuse("out of memory");
 	add_keys_of_copies(ctx);
+	make_room_for_change(ctx);
 	status = needs_other_machine(ctx) ? forward_to_primary(ctx) : ctx->command->run(ctx);
 	dst_handle__free(ctx->dst);
 	return status;

@@ -16,6 +16,9 @@
 
 #include "cli/cli.h"
 
+#define MANY_CHILDREN	32
+#define THIN_OUT_MS	2
+
 /* The children that run, and the pipe of each at the same index. */
 static struct child **children;
 static struct pollfd *pipes;
@@ -78,6 +81,13 @@ static int run_child(int out, int (*fn)(void *arg), void *arg)
 	dup2(out, STDOUT_FILENO);
 	dup2(out, STDERR_FILENO);
 	return close_range(STDERR_FILENO + 1, ~0U, 0) ? EXIT_FAILURE : fn(arg);
+}
+
+/* Lets some children end if there are many. Those that hang delay the next one only a little. */
+void children_thin_out(void)
+{
+	if (nr_children >= MANY_CHILDREN)
+		children_wait(THIN_OUT_MS);
 }
 
 /*

@@ -123,6 +123,7 @@ struct child {
 };
 
 /* child.c */
+void children_thin_out(void);
 int child_start(struct child *child, int (*fn)(void *arg), void *arg);
 void children_wait(int timeout_ms);
 void child_free(struct child *child);

@@ -28,8 +28,11 @@ const char *lack_text(const struct cluster_view *view, const struct wish *wish, 
 		return "is a second site";
 	case LACK_TAKEN:
 		return "has a node or a former copy of the volume";
+	case LACK_CLASS:
+		return textf("has no working pool of %s", class_text(wish->class ?: ""));
 	case LACK_ROOM:
-		return textf("has room for %s, not %s", sized(room_on(m)), sized(wish->bytes));
+		return textf("has room for %s, not %s", sized(room_on(m, wish)),
+			     sized(wish->bytes));
 	case LACK_SECTORS:
 		return "has larger sectors than the volume";
 	case LACK_ZONE:

@@ -47,11 +47,12 @@ static void say(struct healer *h, const json_t *status, enum wait wait, const ch
 		json_object_del(volumes, json_text(status, "uuid"));
 }
 
+/* The volumes with the fewest copies come first. */
 static void read_volumes(struct healer *h, json_t *all)
 {
 	const json_t *file = cluster_file_read();
 	json_t *status;
-	size_t i;
+	size_t i, at;
 
 	h->settings = json_object_get(file, "settings");
 	h->volumes = kept(json_array());
@@ -59,7 +60,11 @@ static void read_volumes(struct healer *h, json_t *all)
 		if (!is_pooled_primary(status))
 			continue;
 		name_machines(status, file);
-		json_array_append(h->volumes, status);
+		for (at = json_array_size(h->volumes); at; at--)
+			if (json_number(json_array_get(h->volumes, at - 1), "least_copies") <=
+			    json_number(status, "least_copies"))
+				break;
+		json_array_insert(h->volumes, at, status);
 	}
 }
 

@@ -79,7 +79,8 @@ uint64_t move_size(const struct move *move)
 	/* After a shrink, the slots that the new disk inherits can lie anywhere in the old one. */
 	if (move->old)
 		return disk_size_of(move->vol, json_number(move->old, "size") / extent * extent);
-	return disk_size_of(move->vol, node_share(volume, json_number(volume, "size")));
+	/* A rebuild adds its node first, and then removes the lost one. */
+	return disk_size_of(move->vol, slots_for(volume, json_number(volume, "size"), !move->like));
 }
 
 static int check_may_write_behind(const struct move *move)
@@ -129,9 +130,8 @@ int move_check(const struct move *move)
 		if (m != move->to && (m == vol->primary || is_peer(move, m)) &&
 		    (check_not_loopback(move->to) || (is_peer(move, m) && check_not_loopback(m))))
 			return EXIT_REFUSED;
-	if (check_may_write_behind(move) || check_fits(vol, move->to, 0) ||
-	    check_copy_room(json_object_get(move->to->view, "pool"), move->to->name,
-			    copy_on(vol, move->to), move_size(move), keeps_snapshot(move)) ||
+	if (check_may_write_behind(move) ||
+	    check_new_copy(vol, move->to, move_size(move), move->witness, keeps_snapshot(move)) ||
 	    key_give(&vol->cluster, vol->key, vol->primary, move->to))
 		return EXIT_REFUSED;
 	if (move->witness || move->async)

@@ -2,7 +2,11 @@
 /*
  * Makes another machine the primary of a volume in pools. No step uses force.
  */
+#include <unistd.h>
+
 #include "cluster/move.h"
+
+#define TAKEOVER_MS	60000
 
 /* Reads the state of a volume again, and lets its machines catch up. It must have a primary. */
 int reopen(struct pooled *vol)
@@ -49,6 +53,16 @@ int restart_on(struct pooled *vol, struct machine *machine)
 /* Lets a standby take over, with the services of the volume. */
 int demote_primary(struct pooled *vol)
 {
-	return machine_run(&vol->cluster, vol->primary, WORDS("volume", "demote", vol->name)) ||
-	       reopen(vol);
+	int64_t end;
+
+	if (machine_run(&vol->cluster, vol->primary, WORDS("volume", "demote", vol->name)))
+		return EXIT_REFUSED;
+	/* On busy links, the standby may need some seconds. */
+	for (end = now_ms() + TAKEOVER_MS; now_ms() < end; sleep(1)) {
+		if (pooled_open(vol, vol->ctx, NULL))
+			return EXIT_REFUSED;
+		if (vol->primary)
+			return 0;
+	}
+	return reopen(vol);
 }

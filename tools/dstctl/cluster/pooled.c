@@ -144,6 +144,18 @@ static int choose_uuid(struct pooled *vol)
 	return 0;
 }
 
+/* The primary's copy comes first. A copy on a machine with DST 1.0 may lack the tag. */
+static void read_class(struct pooled *vol)
+{
+	const json_t *copy = vol->primary ? copy_on(vol, vol->primary) : NULL;
+	const struct machine *m = vol->cluster.all;
+
+	for (; !json_object_get(copy, CLASS_TAG) && m < cluster_end(&vol->cluster); m++)
+		copy = copy_on(vol, m);
+	if (json_object_get(copy, CLASS_TAG))
+		vol->class = class_of(copy);
+}
+
 /* Locks the volume of the first argument, and reads its state. @vol is zeroed, or was open. */
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines)
 {
@@ -183,6 +195,7 @@ int pooled_read(struct pooled *vol, const struct context *ctx)
 		vol->primary = m;
 		vol->volume = volume;
 	}
+	read_class(vol);
 	return 0;
 }
 
@@ -282,6 +295,35 @@ int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t
 			       disk_size, false);
 }
 
+/* Returns the pool that has the volume on a machine, or else the one that would get it; or NULL. */
+const json_t *pool_on(const struct pooled *vol, const struct machine *machine, bool witness)
+{
+	const json_t *choices = json_object_get(machine->view, "pools");
+
+	return choices ? best_pool(choices, vol->class ?: "", witness) :
+			 json_object_get(machine->view, "pool");
+}
+
+/* Like check_fits(), for a node that may be new there. Its pool must have the right class. */
+int check_new_copy(const struct pooled *vol, const struct machine *machine, uint64_t disk_size,
+		   bool witness, bool async)
+{
+	const json_t *pool = pool_on(vol, machine, witness), *copy = copy_on(vol, machine);
+	bool has_snapshots = json_array_size(json_object_get(machine->view, "snapshots"));
+	const char *class = vol->class ?: "";
+
+	if (check_fits(vol, machine, 0))
+		return EXIT_REFUSED;
+	if (pool && (witness || copy || is_of_class(pool, class) || (has_snapshots && !*class)))
+		return check_copy_room(pool, machine->name, copy, disk_size, async);
+	if (has_snapshots)
+		return refuse("%s has snapshots of a volume %s in a pool that lacks %s. %s",
+			      machine->name, vol->name, class_text(class),
+			      "Delete them, or choose another machine");
+	return refuse_with(ENODEV, "%s has no working pool of %s. See 'dstctl pool list' there",
+			   machine->name, class_text(class));
+}
+
 /* Returns the bytes of a disk for @size bytes of slots of the running volume. */
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size)
 {
@@ -293,11 +335,16 @@ uint64_t disk_size_of(const struct pooled *vol, uint64_t size)
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines)
 {
-	return WORDS("copy", "create", vol->name, "--uuid", vol->uuid, "--size",
-		     textf("%ju", (uintmax_t)disk_size), textf("--tag=key=%s", vol->key),
-		     textf("--tag=first_name=%.*s", (int)(strrchr(vol->copy, '-') - vol->copy),
-			   vol->copy), "--tag",
-		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
+	json_t *words = WORDS("copy", "create", vol->name, "--uuid", vol->uuid, "--size",
+			      textf("%ju", (uintmax_t)disk_size), textf("--tag=key=%s", vol->key),
+			      textf("--tag=first_name=%.*s",
+				    (int)(strrchr(vol->copy, '-') - vol->copy), vol->copy),
+			      "--tag", textf("machines=%s", join(machines, "+")),
+			      witness ? "--witness" : NULL);
+
+	if (vol->class && *vol->class)
+		json_array_extend(words, WORDS(textf("--tag=" CLASS_TAG "=%s", vol->class)));
+	return words;
 }
 
 /* Waits for changes of tags. A pool that fails one, as on a dying disk, then counts as absent. */

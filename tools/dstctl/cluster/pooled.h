@@ -18,6 +18,7 @@
  * @uuid:	of the volume, or NULL if no machine has a copy
  * @copy:	the name of its copies
  * @key:	the name of their key, or NULL
+ * @class:	of its pools; "" for none. NULL until a copy or the caller tells it
  * @primary:	where it runs, or NULL
  * @volume:	its status there
  * @cluster:	its machines
@@ -28,6 +29,7 @@ struct pooled {
 	const char *uuid;
 	const char *copy;
 	const char *key;
+	const char *class;
 	struct machine *primary;
 	const json_t *volume;
 	struct cluster cluster;
@@ -58,6 +60,9 @@ const char *why_unusable(const struct machine *machine);
 int check_usable(const struct machine *machine);
 int share_key(struct pooled *vol, const json_t *machines);
 int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size);
+const json_t *pool_on(const struct pooled *vol, const struct machine *machine, bool witness);
+int check_new_copy(const struct pooled *vol, const struct machine *machine, uint64_t disk_size,
+		   bool witness, bool async);
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines);

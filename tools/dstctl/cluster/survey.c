@@ -8,27 +8,62 @@
 
 #define LOCK_NAME	"dst-moves"
 
-static const json_t *pool_on(const struct machine *machine)
+/* Returns the pools in the result of "machine list --local". */
+json_t *pools_in(const json_t *result)
 {
-	return json_object_get(machine->result, "pool");
+	return json_object_get(result, "pools") ?:
+	       kept(json_pack("[O*]", json_object_get(result, "pool")));
 }
 
-/* Adds the pool in the result of ask_for_statuses() to the view of a machine. */
-void view_pool(struct machine_view *view, const struct machine *machine)
+/* Returns the entries that these pools have in their lists with this key. */
+json_t *from_all_pools(const json_t *result, const char *key)
 {
-	const json_t *pool = pool_on(machine), *copy;
+	json_t *pools = pools_in(result), *all = kept(json_array()), *pool;
 	size_t i;
 
-	if (machine->away || (machine->result && !pool))
+	json_array_foreach(pools, i, pool)
+		json_array_extend(all, json_object_get(pool, key));
+	return all;
+}
+
+/* Returns true if a copy of the volume may be in a pool that can't be read. */
+bool may_hide_copy(const json_t *result, const char *volume)
+{
+	const json_t *pools = pools_in(result), *pool, *names;
+	size_t i;
+
+	json_array_foreach(pools, i, pool) {
+		names = json_object_get(pool, "last_names");
+		if (*json_text(pool, "error") && (!names || json_object_get(names, volume)))
+			return true;
+	}
+	return false;
+}
+
+/* Adds the pools in the result of ask_for_statuses() to the view of a machine. */
+void view_pools(struct machine_view *view, const struct machine *machine)
+{
+	const json_t *pools = pools_in(machine->result), *item;
+	const json_t *copies = from_all_pools(machine->result, "copies");
+	size_t i;
+
+	if (machine->away || (machine->result && !json_array_size(pools)))
 		return;
-	view->state = !pool || health_of(pool) == DOWN || json_flag(pool, "filling") ||
-		      json_flag(pool, "lacks_address") ? MACHINE_POOL_FAULT : MACHINE_WELL;
-	view->limit = json_number(pool, "limit");
-	view->demand = json_number(pool, "demand");
-	view->block_size = (uint32_t)json_number(pool, "block_size");
-	view->second_site = json_array_size(json_object_get(pool, "async_copies"));
-	json_array_foreach(json_object_get(pool, "copies"), i, copy)
-		view->witnesses += json_is(copy, "role", "witness");
+	json_array_foreach(pools, i, item) {
+		if (health_of(item) == DOWN || json_flag(item, "filling") ||
+		    json_flag(item, "lacks_address") || view->nr_pools == MAX_POOL_VIEWS)
+			continue;
+		view->pools[view->nr_pools++] = (struct pool_view){
+			.class = json_text(item, "class"),
+			.by_class_only = json_flag(item, "by_class_only"),
+			.limit = json_number(item, "limit"), .demand = json_number(item, "demand"),
+			.block_size = (uint32_t)json_number(item, "block_size"),
+		};
+	}
+	view->state = view->nr_pools ? MACHINE_WELL : MACHINE_POOL_FAULT;
+	view->second_site = json_array_size(from_all_pools(machine->result, "async_copies"));
+	json_array_foreach(copies, i, item)
+		view->witnesses += json_is(item, "role", "witness");
 }
 
 static json_t *index_by(const json_t *array, const char *key)
@@ -51,12 +86,13 @@ static bool was_refused(const json_t *memory, const char *uuid, const struct mac
 static void mark_machine(struct survey *s, int machine, const json_t *memory)
 {
 	const struct machine *m = &s->cluster.all[machine];
-	const json_t *copies = index_by(json_object_get(pool_on(m), "copies"), "volume");
+	const json_t *copies = index_by(from_all_pools(m->result, "copies"), "volume");
 	const json_t *running = index_by(json_object_get(m->result, "volumes"), "name");
 	const json_t *status, *copy, *there;
 	struct volume_view *v;
 	const char *name, *uuid;
 	struct node_view *n;
+	bool has_copy;
 	size_t i;
 
 	json_array_foreach(s->statuses, i, status) {
@@ -65,7 +101,11 @@ static void mark_machine(struct survey *s, int machine, const json_t *memory)
 		uuid = json_text(status, "uuid");
 		copy = json_object_get(copies, name);
 		there = json_object_get(running, name);
-		if (copy || (there && !json_is(there, "uuid", uuid)))
+		has_copy = copy || (json_object_get(m->result, "pools") &&
+				    may_hide_copy(m->result, name));
+		if (json_is(copy, "uuid", uuid) && !v->class)
+			v->class = json_object_get(copy, CLASS_TAG) ? class_of(copy) : NULL;
+		if (has_copy || (there && !json_is(there, "uuid", uuid)))
 			v->marks[machine] |= MARK_TAKEN;
 		if (json_object_get(json_object_get(m->result, "services"), name))
 			v->marks[machine] |= MARK_SERVICES;
@@ -78,7 +118,7 @@ static void mark_machine(struct survey *s, int machine, const json_t *memory)
 		for (n = v->nodes; n < v->nodes + v->nr; n++) {
 			if (n->machine != machine)
 				continue;
-			n->copy_gone = !copy && s->view.machines[machine].state == MACHINE_WELL;
+			n->copy_gone = !has_copy && s->view.machines[machine].state == MACHINE_WELL;
 			n->no_standby = json_is(copy, NEEDS_SERVICES, "yes") &&
 					!(v->marks[machine] & MARK_SERVICES);
 		}
@@ -90,6 +130,10 @@ static void count_move(struct cluster_view *view, const struct volume_view *v)
 {
 	const struct move_view *move = &v->move;
 	bool witness = move->node != NO_INDEX && v->nodes[move->node].role == ROLE_WITNESS;
+	const struct wish wish = {
+		.bytes = witness ? v->witness_bytes : v->copy_bytes, .class = v->class,
+		.witness = witness,
+	};
 
 	if (!move->phase || move->to == NO_INDEX)
 		return;
@@ -97,7 +141,7 @@ static void count_move(struct cluster_view *view, const struct volume_view *v)
 	if (v->marks[move->to] & MARK_TAKEN)
 		return;
 	view->machines[move->to].witnesses += witness;
-	view->machines[move->to].demand += witness ? v->witness_bytes : v->copy_bytes;
+	add_demand(&view->machines[move->to], &wish);
 }
 
 static void count_volume(struct cluster_view *view, const struct volume_view *v)
@@ -189,7 +233,7 @@ int survey_take(struct survey *s, const json_t *memory)
 	ask_for_statuses(cluster);
 	view_machines(&s->view, cluster, settings);
 	for (i = 0; i < s->view.nr; i++)
-		view_pool(&s->view.machines[i], &cluster->all[i]);
+		view_pools(&s->view.machines[i], &cluster->all[i]);
 	if (view_volumes(s, settings, memory))
 		return EXIT_REFUSED;
 	mark_departed(s);

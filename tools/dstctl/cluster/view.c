@@ -165,8 +165,8 @@ void view_volume(struct volume_view *volume, const json_t *status, const json_t 
 				json_array_size(json_object_get(status, "services")),
 		.can_switch = has_failover && !json_number(status, "open") &&
 			      !*json_text(status, "no_failover") && !json_flag(status, "prefer"),
-		.copy_bytes = disk_size_for(node_share(status, json_number(status, "size")), offset,
-					    extent),
+		.copy_bytes = disk_size_for(slots_for(status, json_number(status, "size"), 0),
+					    offset, extent),
 		.witness_bytes = disk_size_for(0, offset, extent),
 		.block_size = (uint32_t)json_number(status, "block_size"),
 	};

@@ -50,7 +50,10 @@ void describe_move(json_t *entry, struct survey *survey, int volume, const struc
 void set_phase(json_t *entry, enum move_phase phase);
 
 /* survey.c */
-void view_pool(struct machine_view *view, const struct machine *machine);
+json_t *pools_in(const json_t *result);
+json_t *from_all_pools(const json_t *result, const char *key);
+bool may_hide_copy(const json_t *result, const char *volume);
+void view_pools(struct machine_view *view, const struct machine *machine);
 int survey_take(struct survey *survey, const json_t *memory);
 int survey_lock(struct survey *survey);
 void survey_end(struct survey *survey);

@@ -127,7 +127,7 @@ int check_not_source(const char *what);
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
 
 /* pool_status.c */
-json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name);
+json_t *pool_statuses(const struct context *ctx, json_t *volumes, const char *name);
 
 /* samples.c */
 json_t *sample_extents(const struct context *ctx, const json_t *volume, uint64_t most);

@@ -18,6 +18,7 @@ int pool_show(struct context *ctx);
 int copy_create(struct context *ctx);
 int copy_grow(struct context *ctx);
 int copy_shrink(struct context *ctx);
+int copy_move(struct context *ctx);
 int copy_rename(struct context *ctx);
 int copy_start(struct context *ctx);
 int copy_set(struct context *ctx);
@@ -69,12 +70,30 @@ int update_pool_exports(const struct context *ctx, const struct pool *pool);
 int provide_pool_keys(const struct context *ctx, const struct pool *pool);
 
 /* pool_boot.c */
-int restore_pool(json_t *config);
+int restore_pools(json_t *config);
 int export_pool(const struct context *ctx, struct pool *pool);
+
+/* shares.c */
+int make_room_without(struct pooled *vol, const json_t *node);
+void make_room_for_change(const struct context *ctx);
+
+/* pool_choice.c */
+void share_access(json_t *config, const json_t *source);
+int pool_save(const struct pool *pool);
+struct pool *pool_of_arguments(const struct context *ctx, struct pools *pools);
+struct pool *choose_pool(const struct context *ctx, struct pools *pools);
+int lock_chosen_pool(const struct context *ctx, struct pool *pool);
+int forget_pool(struct pools *pools, const struct pool *pool);
+
+/* copy_move.c */
+int end_interrupted_move(const struct context *ctx, bool only_names);
+
+/* pooled_class.c */
+int volume_set_class(const struct context *ctx);
 
 /* pool_status.c */
 bool lacks_services(const json_t *copy);
-json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, const char *name);
+json_t *pool_statuses_with_copies(const struct context *ctx, json_t *volumes, const char *name);
 
 /* forward.c */
 bool goes_to_pools(const struct context *ctx);
@@ -97,6 +116,7 @@ const json_t *earlier_machines(struct survey *survey, const char *volume);
 json_t *chosen_names(struct survey *survey, const struct placement *p);
 
 /* pooled_create.c */
+int take_param(const struct context *ctx, const char *wanted, uint64_t *found);
 int take_shard_params(const struct context *ctx, uint64_t *data, uint64_t *parity);
 int check_shard_counts(const struct context *ctx, uint64_t data, uint64_t parity);
 uint64_t limit_for_pools(uint64_t size, uint64_t largest_pool);

@@ -64,6 +64,18 @@ static int read_delta(const struct pool *pool, const json_t *old, const json_t *
 		      old == new ? "" : ". Use a diff without OLD");
 }
 
+/* Sets @ranges to the sectors in which two LVs differ. Without @old, to all contents of @new. */
+int thin_changes(const struct pool *pool, const json_t *old, const json_t *new,
+		 struct ranges *ranges)
+{
+	struct disk_delta delta = { 0 };
+	int status = read_delta(pool, old ?: new, new, &delta);
+
+	*ranges = old ? delta.changed : delta.contents;
+	free(old ? delta.contents.all : delta.changed.all);
+	return status;
+}
+
 /* A diff without OLD must work without thin_delta, too. It is only larger then. */
 static void read_contents(const struct pool *pool, const json_t *new, struct disk_delta *delta)
 {

@@ -60,7 +60,7 @@ static bool is_hung(const char *disk, enum direction direction, int record_fd)
 const char *why_pool_hangs(const struct pool *pool)
 {
 	const json_t *disks = json_object_get(pool->config, "disks");
-	int record_fd = lock_file("hung-disk", true);
+	int record_fd = lock_file(pool_lock_name(pool, "hung-disk"), true);
 	const char *disk;
 	size_t i;
 

@@ -109,7 +109,7 @@ static void distrust_copies(const struct pool *pool, const char *data)
 {
 	const json_t *lvs = relatives(data, "holders/*/holders/*");
 	const char *prefix = dm_name(pool, LV_PREFIX), *lv;
-	int fd = lock_file(DONE_FILE, true);
+	int fd = lock_file(pool_lock_name(pool, DONE_FILE), true);
 	bool done = true;
 	size_t i;
 

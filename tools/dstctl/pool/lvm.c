@@ -43,13 +43,14 @@ static int watch_lock = -1;
 
 /**
  * lvm_only_watch() - from now on, do not wait for LVM's locks. The caller must change nothing
+ * @pool:	the one that it reads
  *
  * A program that reads a hung disk can't be killed. So the callers share one lock, and at most one
  * program hangs. It has the lock as its standard input, and keeps it even if dstctl has given up.
  */
-void lvm_only_watch(void)
+void lvm_only_watch(const struct pool *pool)
 {
-	watch_lock = lock_file("watch", true);
+	watch_lock = lock_file(pool_lock_name(pool, "watch"), true);
 }
 
 static void start(const json_t *command, const char *settings, struct program *program)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads the pool of this machine, and knows how much room a copy needs.
+ * Reads a pool of this machine.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -61,10 +61,12 @@ static void add_lv(struct pool *pool, json_t *row)
 	json_t *lv = copy_json(row);
 
 	json_array_append(pool->lvs, row);
+	json_object_set_new(lv, "in_pool", json_string(pool_name(pool)));
 	json_object_set(lv, "thin_id", json_object_get(row, "thin_id"));
 	if (pool->repaired)
 		json_object_set_new(lv, "holes", json_string("maybe"));
-	if (!strncmp(json_text(row, "lv_name"), SPARE_PREFIX, strlen(SPARE_PREFIX)))
+	if (!strncmp(json_text(row, "lv_name"), SPARE_PREFIX, strlen(SPARE_PREFIX)) ||
+	    !strncmp(json_text(row, "lv_name"), ROUND_PREFIX, strlen(ROUND_PREFIX)))
 		return;
 	if (!strchr(json_text(lv, "name"), '+')) {
 		pool->promised += is_temporary_clone(lv) ? 0 : lvm_number(row, "lv_size");
@@ -119,7 +121,8 @@ bool pool_read(struct pool *pool)
 	json_t *rows, *row;
 	size_t i;
 
-	*pool = (struct pool){ .config = pool->config, .copies = kept(json_array()) };
+	*pool = (struct pool){ .path = pool->path, .config = pool->config };
+	pool->copies = kept(json_array());
 	pool->snapshots = kept(json_array());
 	pool->lvs = kept(json_array());
 	rows = read_group(pool);
@@ -128,7 +131,7 @@ bool pool_read(struct pool *pool)
 		if (json_is(row, "pool_lv", thin))
 			add_lv(pool, row);
 	mark_origins(pool);
-	/* POOL_FILE has the id while a disk is dead. */
+	/* The file has the id while a disk is dead. */
 	if (pool->thin)
 		json_object_set_new(pool->config, "id", json_string(pool_id(pool->thin)));
 	if (lvm_number(pool->thin, "vg_missing_pv_count") && pool_owns_group(pool) &&
@@ -155,7 +158,7 @@ int pool_require_zeroing(const struct pool *pool)
 
 static int held_lock = -1;
 
-/* Keeps other commands from changing the pool, until pool_unlock() or the end of dstctl. */
+/* Keeps other commands from changing any pool, until pool_unlock() or the end of dstctl. */
 int pool_lock(void)
 {
 	held_lock = lock_file("pool", true);
@@ -229,6 +232,8 @@ json_t *pool_json(const struct pool *pool)
 	json_t *json = kept(json_copy(pool->config));
 
 	json_object_set_new(json, "name", json_string(pool_name(pool)));
+	if (strcmp(default_class(kept(load_json(POOL_FILE))), json_text(json, "class")))
+		json_object_set_new(json, "by_class_only", json_true());
 	json_object_set_new(json, "size", number_json(size));
 	json_object_set_new(json, "block_size", number_json(thin_block_size(pool)));
 	json_object_set_new(json, "tls", json_boolean(json_flag(pool->config, "tls")));
@@ -242,10 +247,9 @@ json_t *pool_json(const struct pool *pool)
 	return json;
 }
 
-/* Returns true if @path is that of a copy in the pool. This runs no LVM, and keeps no memory. */
-bool is_pool_device(const char *path)
+static bool is_in_group(const char *path, const char *file)
 {
-	json_t *config = load_json(POOL_FILE);
+	json_t *config = load_json(file);
 	const char *dash = strrchr(path, '-');
 	char start[PATH_MAX];
 
@@ -253,6 +257,19 @@ bool is_pool_device(const char *path)
 	json_decref(config);
 	return !strncmp(path, start, strlen(start)) && dash >= path + strlen(start) &&
 	       strlen(dash + 1) == 8 && strspn(dash + 1, "0123456789abcdef") == 8;
+}
+
+/* Returns true if @path is that of a copy in a pool. This runs no LVM, and keeps no memory. */
+bool is_pool_device(const char *path)
+{
+	json_t *files = pool_paths();
+	bool found = false;
+	size_t i;
+
+	for (i = 0; !found && word_at(files, i); i++)
+		found = is_in_group(path, word_at(files, i));
+	json_decref(files);
+	return found;
 }
 
 static int is_pool_export(const struct dst_export_info *info, void *arg)
@@ -295,7 +312,7 @@ static int starts_volume(const struct dst_export_info *info, void *uuid)
 {
 	char reply = 0;
 
-	return is_pool_device(info->device) && is_pool_address(info->name, uuid) &&
+	return is_pool_address(info->name, uuid) && is_pool_device(info->device) &&
 	       probe_with_timeout(info->device, probe_runs_here, &reply, sizeof(reply));
 }
 
@@ -389,33 +406,4 @@ const char *half_deleted_text(const json_t *copy)
 	return textf("volume %s is half deleted. 'dstctl volume delete %s' DESTROYS it. %s %s %s",
 		     volume, volume, "To keep it, run 'dstctl copy set", json_text(copy, "name"),
 		     "--tag state=ready' and 'dstctl config restore' on each of its machines");
-}
-
-/* Returns the bytes of a disk for @size bytes of a volume and their checksums; 0 for a witness. */
-uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size)
-{
-	uint64_t unit = extent_size ?: MIB, spare;
-	const struct dstb_geometry geo = {
-		.data_offset = (u32)(data_offset >> 9), .shift = (u8)__builtin_ctzll(unit >> 9),
-	};
-
-	size = roundup(size, unit);
-	spare = roundup(dstb_geometry_sums_sectors(&geo, size >> 9) << 9, MIB);
-	size += data_offset + (DST_DISK_TAIL_SECTORS << 9);
-	/* A large volume leaves a thousandth of a disk unused: see dstb_node_safe_capacity(). */
-	if (geo.data_offset != DST_DISK_META_SECTORS)
-		spare = MAX(spare, (size / 999 / MIB + 1) * MIB);
-	return size + spare;
-}
-
-/* Like disk_size_for(), for a new volume with @data shards or 0. @max_size may be 0. */
-uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness)
-{
-	struct dstb_geometry geo = { .columns = 1, .data = data };
-
-	dstb_geometry_choose(&geo, dstb_geometry_pad_limit(&geo, max_size >> 9) ?:
-				   dstb_geometry_default_limit(size >> 9));
-	size = dstb_extent_sectors(&geo, dstb_geometry_extents(&geo, size >> 9)) << 9;
-	return disk_size_for(witness ? 0 : size, (uint64_t)geo.data_offset << 9,
-			     512ULL << geo.shift);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The pool of this machine. A pool is a thin pool of LVM. Each node in it is a logical volume (LV),
- * whose tags say what it is.
+ * The pools of this machine. A pool is a thin pool of LVM. Each node in it is a logical volume
+ * (LV), whose tags say what it is.
  *
  * A function that returns an int returns an exit status, and has printed the error.
  */
@@ -14,9 +14,13 @@
 #include "pool/words.h"
 
 #define POOL_FILE	"/etc/dst/pool.json"
+#define POOLS_FOLDER	"/etc/dst/pools"
+#define MAX_POOLS	16
 #define POOL_ID_PREFIX	"id:"	/* no host name begins like this */
 #define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
 #define SPARE_PREFIX	"dst.spare."	/* a spare LV has the name of its copy after this */
+#define ROUND_PREFIX	"dst.move.round"	/* a snapshot for "copy move" */
+#define CLASS_TAG	"pool_class"	/* Kubernetes has "class" and "pool" for its own use */
 #define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
 #define MIB		1048576ULL
 #define THIN_LIMIT	0x1000000ULL	/* of thin ids, and of thin_counter() */
@@ -50,9 +54,9 @@ const char *program_error(const struct program *program);
 const char *program_run(const json_t *command);
 
 /**
- * struct pool - the pool of this machine
- * @config:	POOL_FILE: "id", "group", "thin", "disks", "listen", "allow", "key", "tls" and
- *		"overcommit"
+ * struct pool - a pool of this machine
+ * @path:	of its file
+ * @config:	from that file: see pool_check_config()
  * @error:	why it can't be used, or NULL
  * @thin:	what LVM reports about the thin pool
  * @lvs:	what LVM reports about each thin LV in it
@@ -65,6 +69,7 @@ const char *program_run(const json_t *command);
  * @snapshots:	like @copies, with "thin_id", "open", and "cloning": the name of an incomplete clone
  */
 struct pool {
+	const char *path;
 	json_t *config;
 	const char *error;
 	const json_t *thin;
@@ -77,6 +82,16 @@ struct pool {
 	json_t *copies;
 	json_t *snapshots;
 };
+
+struct pools {
+	size_t nr;
+	struct pool all[MAX_POOLS];
+};
+
+static inline struct pool *pools_end(struct pools *pools)
+{
+	return pools->all + pools->nr;
+}
 
 /* addresses.c */
 const char *host_of(const char *uri);
@@ -98,7 +113,7 @@ const char *why_pool_hangs(const struct pool *pool);
 const char *fence_if_overwritten(const struct pool *pool);
 
 /* lvm.c */
-void lvm_only_watch(void);
+void lvm_only_watch(const struct pool *pool);
 void lvm_start(const struct pool *pool, json_t *command, struct program *program);
 int lvm_run(const struct pool *pool, json_t *command, struct program *program);
 int lvm(const struct pool *pool, json_t *command);
@@ -125,7 +140,7 @@ int pool_note_repair(struct pool *pool);
 int pool_expect_repair(const struct pool *pool);
 int check_no_holes(const json_t *lv);
 int pool_activate(const struct pool *pool);
-const char *pool_refusal(void);
+const char *pool_refusal(const struct pool *pool);
 
 static inline bool may_have_holes(const json_t *lv)
 {
@@ -153,13 +168,56 @@ const char *snapshot_device(const struct pool *pool, const json_t *snapshot);
 json_t *tag_options(const json_t *copy, json_t *tags);
 int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
+
+/**
+ * struct spreading - how a volume is dealt out to its nodes
+ * @holders:	of each extent; 0 if each node holds all
+ * @nodes:	with data
+ * @spare:	it keeps room to heal
+ */
+struct spreading {
+	uint64_t holders;
+	uint64_t nodes;
+	bool spare;
+};
+
+/* sizes.c */
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
-uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness);
+uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness,
+		       const struct spreading *s);
+uint64_t slots_for(const json_t *volume, uint64_t size, int more);
 
 /* pool_file.c */
 const char *pool_check_config(const struct pool *pool);
-bool pool_load(struct pool *pool);
-int pool_open(struct pool *pool);
+bool pool_load(struct pool *pool, const char *path);
+const char *replace_json(const char *path, const json_t *json);
+
+/* pools.c */
+const char *pool_file_name(const json_t *config, const char *suffix);
+json_t *pool_paths(void);
+const char *machine_pool_id(const json_t *first);
+const char *pool_lock_name(const struct pool *pool, const char *name);
+json_t *last_names(const json_t *config);
+void pools_load(struct pools *pools);
+struct pool *pool_with(struct pools *pools, const char *word);
+struct pool *any_pool(struct pools *pools);
+struct pool *pool_named(struct pools *pools, const char *name);
+json_t *pools_json(struct pools *pools);
+json_t *lvs_of_pools(struct pools *pools, bool snapshots);
+json_t *all_copies(void);
+bool pool_find(struct pool *pool, const char *word);
+json_t *config_with_copy(const char *copy);
+int pool_prepare(struct pool *pool);
+int pool_open(struct pool *pool, const char *word);
+int pool_reopen(struct pool *pool);
+
+/* classes.c */
+bool option_class(const struct context *ctx, const char **class);
+const char *default_class(const json_t *first);
+const char *class_of(const json_t *lv);
+bool is_of_class(const json_t *pool, const char *class);
+const json_t *best_pool(const json_t *pools, const char *class, bool witness);
+const char *class_text(const char *class);
 
 /* With this option, pvmove sets up its mirror, and then sleeps until it is killed. */
 #define PVMOVE_NO_POLL	"--interval=+2000000000"
@@ -224,6 +282,6 @@ int thin_snapshot_into(const struct pool *pool, const json_t *lv, const json_t *
 int reset_counter(const struct pool *pool);
 
 /* watch.c */
-json_t *pool_watch(void);
+json_t *pool_watch(const char *path);
 
 #endif /* DSTCTL_POOL_H */

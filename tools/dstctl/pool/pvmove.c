@@ -119,7 +119,7 @@ int pool_move_extents(struct pool *pool, struct extent_move *move)
 
 	pool_unlock();
 	status = check_readable(move);
-	if (pool_open(pool) || status)
+	if (pool_reopen(pool) || status)
 		return EXIT_REFUSED;
 	if (lvm_number(pool_find_disk(pool_disks(pool), move->to), "pv_free") < move->bytes)
 		return 0;
@@ -130,7 +130,7 @@ int pool_move_extents(struct pool *pool, struct extent_move *move)
 	while ((state = check_mirror(move, mirror)) == MIRROR_COPIES)
 		usleep(POLL_MS * 1000);
 	status = state == MIRROR_FAILED || flush_target(move);
-	if (pool_open(pool) || status)
+	if (pool_reopen(pool) || status)
 		return EXIT_REFUSED;
 	if (state == MIRROR_IN_SYNC)
 		state = check_mirror(move, mirror);

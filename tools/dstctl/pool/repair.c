@@ -72,7 +72,7 @@ int pool_activate(const struct pool *pool)
 	/* LVM must not resume a pvmove that no dstctl supervises. */
 	status = lvm_run(pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(pool)), &program);
 	text = program.status ? program_error(&program) : "";
-	fd = lock_file(REFUSAL_FILE, true);
+	fd = lock_file(pool_lock_name(pool, REFUSAL_FILE), true);
 	if (pwrite(fd, text, strlen(text) + 1, 0) < 0 && *text)
 		warn("warning: can't keep this error for the status");
 	close(fd);
@@ -80,9 +80,9 @@ int pool_activate(const struct pool *pool)
 }
 
 /* Returns why LVM has refused the last start of the pool, or "". */
-const char *pool_refusal(void)
+const char *pool_refusal(const struct pool *pool)
 {
-	int fd = lock_file(REFUSAL_FILE, true);
+	int fd = lock_file(pool_lock_name(pool, REFUSAL_FILE), true);
 	char text[1024] = "";
 	bool known = pread(fd, text, sizeof(text) - 1, 0) > 0;
 

@@ -84,7 +84,8 @@ static int reserve_room(const struct pool *pool, const json_t *copy, json_t *tag
 json_t *inherited_tags(const json_t *copy)
 {
 	const json_t *inherited = split("volume first_name uuid owner", " ");
-	json_t *tags = kept(json_pack("{s:O*}", "family", json_object_get(copy, "family")));
+	json_t *tags = kept(json_pack("{s:O*, s:O*}", "family", json_object_get(copy, "family"),
+				      CLASS_TAG, json_object_get(copy, CLASS_TAG)));
 	const char *key;
 	size_t i;
 

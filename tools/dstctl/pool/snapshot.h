@@ -31,5 +31,30 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 /* delta.c */
 int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,
 		     struct ranges *changes);
+int thin_changes(const struct pool *pool, const json_t *old, const json_t *new,
+		 struct ranges *ranges);
+
+/**
+ * struct transfer - data that goes from a thin LV to an LV in another pool
+ * @pool:	of the first LV
+ * @from:	its device
+ * @to:		the other device
+ * @size:	of both
+ * @is_first:	@to is still empty, so zeroes are left out
+ * @ranges:	from thin_changes()
+ * @bytes:	that were copied
+ */
+struct transfer {
+	const struct pool *pool;
+	const char *from;
+	const char *to;
+	uint64_t size;
+	bool is_first;
+	struct ranges ranges;
+	uint64_t bytes;
+};
+
+/* transfer.c */
+int transfer_run(struct transfer *t);
 
 #endif /* DSTCTL_SNAPSHOT_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads the pool for commands that must answer soon, and that may run for ever. A child process
+ * Reads a pool for commands that must answer soon, and that may run for ever. A child process
  * asks LVM. So a timeout can kill it, and the memory that words.c keeps is freed with it.
  */
 #include <stdlib.h>
@@ -20,18 +20,17 @@ static bool lacks_address(const struct pool *pool)
 }
 
 /* Runs in the child. */
-static int describe(void *arg)
+static int describe(void *path)
 {
-	struct pool pool;
+	struct pool pool = { .config = kept(load_json(path)) };
 	json_t *json;
 
-	(void)arg;
-	lvm_only_watch();
-	if (pool_load(&pool)) {
+	lvm_only_watch(&pool);
+	if (pool_load(&pool, path)) {
 		json = pool_json(&pool);
 		json_object_set_new(json, "lacks_address", json_boolean(lacks_address(&pool)));
-		if (!json_flag(json, "active") && *pool_refusal())
-			json_object_set_new(json, "refusal", text_json(pool_refusal()));
+		if (!json_flag(json, "active") && *pool_refusal(&pool))
+			json_object_set_new(json, "refusal", text_json(pool_refusal(&pool)));
 		json_object_set(json, "copies", pool.copies);
 		json_object_set(json, "snapshots", pool.snapshots);
 	} else {
@@ -40,44 +39,37 @@ static int describe(void *arg)
 	return json_dumpf(json, stdout, JSON_COMPACT) || fflush(stdout);
 }
 
-static json_t *configured_name(void)
+static json_t *configured_name(const json_t *config, const char *path)
 {
-	json_t *config = load_json(POOL_FILE), *name;
-
 	if (!config)
-		return json_string(POOL_FILE);
-	name = json_sprintf("%s/%s", json_text(config, "group"), json_text(config, "thin"));
-	json_decref(config);
-	return name;
+		return json_string(path);
+	return json_sprintf("%s/%s", json_text(config, "group"), json_text(config, "thin"));
 }
 
 /* LVM is slow with many LVs. Its backup tells the size of their list without the pool's disks. */
-static int64_t timeout_ms(void)
+static int64_t timeout_ms(const json_t *config)
 {
-	json_t *config = load_json(POOL_FILE);
 	char path[PATH_MAX];
 	struct stat st;
 
 	snprintf(path, sizeof(path), "/etc/lvm/backup/%s", json_text(config, "group"));
-	json_decref(config);
 	return WATCH_MS + (stat(path, &st) ? 0 : st.st_size / BYTES_PER_MS);
 }
 
 /**
- * pool_watch() - read the pool of this machine, without waiting for a lock or a hung disk
+ * pool_watch() - read a pool of this machine, without waiting for a lock or a hung disk
+ * @path:	of its file
  *
- * Return: NULL if there is no pool. Otherwise a new object: that of pool_json() with "copies" and
- * "snapshots", or one with only "name" and "error".
+ * Return: a new object: that of pool_json() with "copies" and "snapshots", or one with only "name"
+ * and "error". That may also have the "class", and the "last_names".
  */
-json_t *pool_watch(void)
+json_t *pool_watch(const char *path)
 {
-	int64_t end = now_ms() + timeout_ms(), left;
+	json_t *config = load_json(path), *json = NULL;
+	int64_t end = now_ms() + timeout_ms(config), left;
 	struct child child = { 0 };
-	json_t *json = NULL;
 
-	if (!path_exists(POOL_FILE))
-		return NULL;
-	child_start(&child, describe, NULL);
+	child_start(&child, describe, (void *)path);
 	while (child.pid && (left = end - now_ms()) > 0)
 		children_wait((int)left);
 	children_wait(0);
@@ -86,6 +78,11 @@ json_t *pool_watch(void)
 	child_free(&child);
 	if (!json)
 		json = json_pack("{s:s}", "error", "LVM does not answer. A disk may hang");
-	json_object_set_new(json, "name", configured_name());
+	json_object_set_new(json, "name", configured_name(config, path));
+	if (json_object_get(json, "error")) {
+		json_object_set(json, "class", json_object_get(config, "class"));
+		json_object_set_new(json, "last_names", last_names(config));
+	}
+	json_decref(config);
 	return json;
 }

@@ -152,3 +152,8 @@ int parse_words(struct context *new, const struct context *ctx, const json_t *wo
 	free(argv);
 	return status;
 }
+
+const char *number_word(uint64_t number)
+{
+	return textf("%ju", (uintmax_t)number);
+}

@@ -21,5 +21,6 @@ bool has_word(const json_t *array, const char *word);
 json_t *option_words(const struct context *ctx, const char *name);
 json_t *pass_options(const struct context *ctx, json_t *command, const char *but);
 int parse_words(struct context *new, const struct context *ctx, const json_t *words);
+const char *number_word(uint64_t number);
 
 #endif /* DSTCTL_WORDS_H */

@@ -61,7 +61,7 @@ static void send_hello(void)
 		   kept(json_pack("{s:s, s:i, s:s, s:o*, s:s, s:s, s:O, s:O*}", "id", machine_id(),
 				  "protocol", POOL_PROTOCOL, "release", dst_version(),
 				  "host", json_string(host.nodename),
-				  "pool", json_text(config, "id"),
+				  "pool", machine_pool_id(config),
 				  "listen", json_text(config, "listen"),
 				  "addresses", own_addresses(), "file", own_file())));
 }

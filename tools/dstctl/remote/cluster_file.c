@@ -142,16 +142,9 @@ json_t *cluster_file_read(void)
 /* Returns NULL, or the error. */
 static const char *replace_file(const char *path, const json_t *file)
 {
-	const char *new = textf("%s.new", path);
-	FILE *out;
-	int err;
-
-	errno = EFBIG;
-	out = json_dumpb(file, NULL, 0, JSON_INDENT(1)) > MAX_BYTES ? NULL : fopen(new, "we");
-	err = !out || json_dumpf(file, out, JSON_INDENT(1)) || fflush(out) || fsync(fileno(out));
-	if ((out && fclose(out)) || err || rename(new, path) || sync_folder(CONFIG_FOLDER))
-		return textf("can't write %s: %s", path, strerror(errno));
-	return NULL;
+	if (json_dumpb(file, NULL, 0, JSON_INDENT(1)) > MAX_BYTES)
+		return textf("can't write %s: %s", path, strerror(EFBIG));
+	return replace_json(path, file);
 }
 
 static const char *replace_files(json_t *file, const json_t *changes)

@@ -116,8 +116,9 @@ static void add_candidates(struct cluster *cluster, const char *key, bool all, j
 		if (!all)
 			return;
 		json_array_extend(names, WORDS(json_text(hint, "host")));
-		/* Skip the address if the name has it: a dead machine would time out twice. */
-		if (!resolves_to(json_text(hint, "name"), address_in(hint)))
+		/* Skip an address that was tried: a dead machine would time out twice. */
+		if (!is_silent(json_text(hint, "listen")) &&
+		    !resolves_to(json_text(hint, "name"), address_in(hint)))
 			json_array_extend(names, WORDS(address_in(hint)));
 	}
 }

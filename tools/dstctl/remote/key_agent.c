@@ -47,12 +47,10 @@ static int add_target(const struct dst_node_info *info, void *arg)
 static void add_users(const struct context *ctx, const char *name, json_t *output)
 {
 	struct search search = { name, kept(json_array()), kept(json_array()) };
-	json_t *copies = kept(json_array()), *copy;
-	struct pool pool;
+	json_t *copies = kept(json_array()), *all = all_copies(), *copy;
 	size_t i;
 
-	pool_load(&pool);
-	json_array_foreach(pool.copies, i, copy)
+	json_array_foreach(all, i, copy)
 		if (json_is(copy, "key", name))
 			json_array_append(copies, copy);
 	json_array_foreach(copies, i, copy)

@@ -46,6 +46,7 @@ static const struct step steps[] = {
 	{ "copy clone", NEW_COPY, 0, "uuid nodes shared tag" },
 	{ "copy grow", POOL, 0, "size" },
 	{ "copy shrink", POOL, 0, "size" },
+	{ "copy move", POOL, 0, "class dry-run" },
 	{ "copy rename", NEW_COPY, 0, "uuid serial dry-run" },
 	{ "copy start", POOL, 0, "" },
 	{ "copy set", POOL, 0, "tag" },
@@ -98,14 +99,13 @@ static const char *why_not_name(const char *word)
 static const char *why_other_key(const char *word)
 {
 	const char *name = strstr(word, "key="), *why;
-	struct pool pool;
 
 	if (!name)
 		return NULL;
 	name += strlen("key=");
 	name = textf("%.*s", (int)strcspn(name, ","), name);
 	why = why_no_pool_key(name);
-	return why && pool_load(&pool) && json_find(pool.copies, "key", name) ? NULL : why;
+	return why && json_find(all_copies(), "key", name) ? NULL : why;
 }
 
 /* ---- volumes ---- */

@@ -19,7 +19,7 @@ static bool is_at_rest(const struct volume_view *volume)
 static int better_machine(const struct cluster_view *view, int from, struct wish *wish)
 {
 	uint32_t crowd = count_in_zone(view, wish, from), there;
-	double fill = fill_with(&view->machines[from], 0);
+	double fill = fill_with(&view->machines[from], wish, 0);
 	struct wish narrow = *wish;
 	int i;
 
@@ -27,7 +27,7 @@ static int better_machine(const struct cluster_view *view, int from, struct wish
 		there = count_in_zone(view, wish, i);
 		if (there > crowd ||
 		    (there == crowd &&
-		     fill_with(&view->machines[i], 1.5 * (double)wish->bytes) > fill))
+		     fill_with(&view->machines[i], wish, 1.5 * (double)wish->bytes) > fill))
 			narrow.marks[i] |= MARK_TAKEN;
 	}
 	return choose_machine(view, &narrow);
@@ -54,15 +54,16 @@ int plan_balance(const struct cluster_view *view, const struct volume_view *volu
 	for (i = 0; i < nr; i++) {
 		for (d.node = 0; is_at_rest(&volumes[i]) && d.node < volumes[i].nr; d.node++) {
 			from = volumes[i].nodes[d.node].machine;
-			if (!may_move(view, &volumes[i], d.node) ||
-			    fill_with(&view->machines[from], 0) <= most)
+			if (!may_move(view, &volumes[i], d.node))
 				continue;
 			d.wish = wish_for(&volumes[i], d.node);
+			if (fill_with(&view->machines[from], &d.wish, 0) <= most)
+				continue;
 			d.wish.services = volumes[i].has_services ? SERVICES_NEEDED : SERVICES_NONE;
 			d.to = better_machine(view, from, &d.wish);
 			if (d.to == NO_INDEX)
 				continue;
-			most = fill_with(&view->machines[from], 0);
+			most = fill_with(&view->machines[from], &d.wish, 0);
 			*best = d;
 			found = i;
 		}

@@ -9,15 +9,74 @@
 /* A clone leaves a machine with its snapshot only for one that has so many copies less. */
 #define SNAPSHOT_WORTH	3
 
-uint64_t room_on(const struct machine_view *machine)
+/* A witness is small, and can do with any class. */
+static bool suits(const struct pool_view *pool, const struct wish *wish)
 {
-	return machine->limit > machine->demand ? machine->limit - machine->demand : 0;
+	if (wish->witness)
+		return true;
+	return wish->class && *wish->class ? !strcmp(pool->class, wish->class) :
+					     !pool->by_class_only;
 }
 
-/* Returns the share of its pool that a machine has promised after so many more bytes. */
-double fill_with(const struct machine_view *machine, double bytes)
+static uint64_t room_in(const struct pool_view *pool)
 {
-	return ((double)machine->demand + bytes) / (double)(machine->limit ?: 1);
+	return pool && pool->limit > pool->demand ? pool->limit - pool->demand : 0;
+}
+
+/* Returns the pool in which a machine would put a node, or NULL. */
+const struct pool_view *pool_for(const struct machine_view *machine, const struct wish *wish)
+{
+	const struct pool_view *best = NULL, *pool;
+
+	for (pool = machine->pools; pool < machine->pools + machine->nr_pools; pool++)
+		if (suits(pool, wish) && (!best || room_in(pool) > room_in(best)))
+			best = pool;
+	return best;
+}
+
+uint64_t room_on(const struct machine_view *machine, const struct wish *wish)
+{
+	return room_in(pool_for(machine, wish));
+}
+
+static struct pool_view sum_of_pools(const struct machine_view *machine, const struct wish *wish)
+{
+	const struct pool_view *pool;
+	struct pool_view sum = { 0 };
+
+	for (pool = machine->pools; pool < machine->pools + machine->nr_pools; pool++) {
+		sum.limit += suits(pool, wish) ? pool->limit : 0;
+		sum.demand += suits(pool, wish) ? pool->demand : 0;
+	}
+	return sum;
+}
+
+/* Returns the share of its pools for @wish that a machine has promised after so many more bytes. */
+double fill_with(const struct machine_view *machine, const struct wish *wish, double bytes)
+{
+	struct pool_view sum = sum_of_pools(machine, wish);
+
+	return ((double)sum.demand + bytes) / (double)(sum.limit ?: 1);
+}
+
+void add_demand(struct machine_view *machine, const struct wish *wish)
+{
+	const struct pool_view *pool = pool_for(machine, wish);
+
+	if (pool)
+		machine->pools[pool - machine->pools].demand += wish->bytes;
+}
+
+/* The view does not say which pool has a node, so this takes it from the fullest one. */
+void drop_demand(struct machine_view *machine, const struct wish *wish)
+{
+	struct pool_view *fullest = NULL, *pool;
+
+	for (pool = machine->pools; pool < machine->pools + machine->nr_pools; pool++)
+		if (suits(pool, wish) && (!fullest || pool->demand > fullest->demand))
+			fullest = pool;
+	if (fullest)
+		fullest->demand -= fullest->demand < wish->bytes ? fullest->demand : wish->bytes;
 }
 
 /* A machine without a zone is a zone of its own. */
@@ -61,13 +120,15 @@ enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int 
 		return lack_for_any(m);
 	if (marks & (MARK_COPY | MARK_WITNESS | MARK_TAKEN))
 		return LACK_TAKEN;
-	if (room_on(m) < wish->bytes)
+	if (!pool_for(m, wish))
+		return LACK_CLASS;
+	if (room_on(m, wish) < wish->bytes)
 		return LACK_ROOM;
 	if (marks & MARK_REFUSED)
 		return LACK_REFUSED;
 	if (wish->witness)
 		return LACK_NOTHING;
-	if (wish->block_size && m->block_size > wish->block_size)
+	if (wish->block_size && pool_for(m, wish)->block_size > wish->block_size)
 		return LACK_SECTORS;
 	if (wish->most_in_zone && count_in_zone(view, wish, machine) >= wish->most_in_zone)
 		return LACK_ZONE;
@@ -90,7 +151,7 @@ static double cost_of(const struct cluster_view *view, const struct wish *wish, 
 	for (i = 0; i < view->nr; i++)
 		if (wish->marks[i] & MARK_COPY)
 			copies += m->shared[i] / 2.0;
-	return fill_with(m, copies * (double)wish->bytes);
+	return fill_with(m, wish, copies * (double)wish->bytes);
 }
 
 #define NR_KEYS	8
@@ -103,14 +164,14 @@ static void rank(const struct cluster_view *view, const struct wish *wish, int m
 	uint8_t marks = wish->marks[machine];
 	bool copy = !wish->witness;
 
-	*keys++ = lack_for_any(m) != LACK_NOTHING;
+	*keys++ = lack_for_any(m) || !pool_for(m, wish);
 	*keys++ = copy && marks & MARK_CLIENT;
 	*keys++ = count_in_zone(view, wish, machine);
 	*keys++ = copy && wish->services && !(marks & MARK_SERVICES);
 	*keys++ = copy && wish->urgent ? m->rebuilds : 0;
 	*keys++ = copy ? cost_of(view, wish, machine) : m->witnesses;
 	*keys++ = copy && !(marks & MARK_HERE);
-	*keys = copy ? -(double)room_on(m) : (double)m->limit;
+	*keys = copy ? -(double)room_on(m, wish) : (double)sum_of_pools(m, wish).limit;
 }
 
 bool is_better(const struct cluster_view *view, const struct wish *wish, int machine, int than)
@@ -142,7 +203,7 @@ void give_node(struct cluster_view *view, struct wish *wish, int machine)
 	struct machine_view *m = &view->machines[machine];
 	int i;
 
-	m->demand += wish->bytes;
+	add_demand(m, wish);
 	m->witnesses += wish->witness;
 	m->rebuilds += wish->urgent && !wish->witness;
 	for (i = 0; !wish->witness && i < view->nr; i++) {
@@ -176,15 +237,20 @@ int witnesses_for(int holders, int may_fail)
 	return holders > 2 * may_fail ? 0 : 2 * may_fail + 1 - holders;
 }
 
+static bool may_hold(const struct machine_view *m, const struct wish *wish)
+{
+	return is_host(m) && (m->state != MACHINE_WELL || pool_for(m, wish));
+}
+
 /* Returns the copies that fit if a zone takes at most @most. */
-static int count_places(const struct cluster_view *view, int most)
+static int count_places(const struct cluster_view *view, const struct wish *wish, int most)
 {
 	int places = 0, earlier, i, k;
 
 	for (i = 0; i < view->nr; i++) {
 		for (earlier = 0, k = 0; k < i; k++)
-			earlier += is_host(&view->machines[k]) && share_zone(view, i, k);
-		places += is_host(&view->machines[i]) && earlier < most;
+			earlier += may_hold(&view->machines[k], wish) && share_zone(view, i, k);
+		places += may_hold(&view->machines[i], wish) && earlier < most;
 	}
 	return places;
 }
@@ -224,7 +290,7 @@ bool place_volume(struct cluster_view *view, struct placement *p)
 
 	wish->most_in_zone = 1;
 	while ((int)wish->most_in_zone < p->copies &&
-	       count_places(view, (int)wish->most_in_zone) < p->copies)
+	       count_places(view, wish, (int)wish->most_in_zone) < p->copies)
 		wish->most_in_zone++;
 	for (p->nr = 0; p->nr < p->copies + p->witnesses; p->nr++) {
 		wish->witness = p->nr >= p->copies;

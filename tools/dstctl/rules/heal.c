@@ -14,6 +14,7 @@ struct wish wish_for(const struct volume_view *volume, int node)
 	struct wish wish = {
 		.witness = old->role == ROLE_WITNESS, .block_size = volume->block_size,
 		.services = volume->has_services ? SERVICES_WANTED : SERVICES_NONE,
+		.class = volume->class,
 	};
 
 	wish.bytes = wish.witness ? volume->witness_bytes : volume->copy_bytes;
@@ -145,7 +146,7 @@ void begin_move(struct cluster_view *view, struct volume_view *volume, struct de
 	};
 	give_node(view, &d->wish, d->to);
 	if (from && d->cause != CAUSE_LOST)
-		from->demand -= from->demand < d->wish.bytes ? from->demand : d->wish.bytes;
+		drop_demand(from, &d->wish);
 }
 
 static enum move_step wait_for(enum wait why, enum wait *wait)

@@ -11,23 +11,39 @@
 #include <stdint.h>
 
 #define MAX_MACHINES	128
+#define MAX_POOL_VIEWS	16
 #define NO_INDEX		(-1)	/* in place of the index of a machine or a node */
 
 enum machine_state { MACHINE_WELL, MACHINE_AWAY, MACHINE_NO_POOL, MACHINE_POOL_FAULT };
 
 /**
- * struct machine_view - a machine and its pool
+ * struct pool_view - a pool that works
+ * @class:	or ""
+ * @by_class_only: it takes no copies of volumes without a class
+ * @limit:	the bytes that it can promise
+ * @demand:	the bytes that it has promised, or will for planned moves
+ * @block_size:	of its disks
+ */
+struct pool_view {
+	const char *class;
+	bool by_class_only;
+	uint64_t limit;
+	uint64_t demand;
+	uint32_t block_size;
+};
+
+/**
+ * struct machine_view - a machine and its pools
  * @name:	for messages
  * @zone:	machines that fail together have the same one; or ""
- * @state:	whether its pool can be used
+ * @state:	whether any of its pools can be used
  * @maintenance: it may be away on purpose
  * @evacuated:	the operator has emptied it
  * @second_site: it has asynchronous copies, so it may be far away
  * @healed_away: it had nodes, and all of them were rebuilt elsewhere
  * @is_old:	it has DST 1.0, which lets each copy stand by
- * @limit:	the bytes that its pool can promise
- * @demand:	the bytes that it has promised, or will for planned moves
- * @block_size:	of its pool
+ * @nr_pools:	number of @pools
+ * @pools:	those that work
  * @witnesses:	how many it has
  * @primaries:	how many volumes run there
  * @rebuilds:	how many copies are on their way there
@@ -42,9 +58,8 @@ struct machine_view {
 	bool second_site;
 	bool healed_away;
 	bool is_old;
-	uint64_t limit;
-	uint64_t demand;
-	uint32_t block_size;
+	int nr_pools;
+	struct pool_view pools[MAX_POOL_VIEWS];
 	uint32_t witnesses;
 	uint32_t primaries;
 	uint32_t rebuilds;
@@ -82,6 +97,7 @@ enum services_need { SERVICES_NONE, SERVICES_WANTED, SERVICES_NEEDED };
 /**
  * struct wish - a node that needs a machine
  * @bytes:	that it takes from a pool
+ * @class:	of its volume. NULL and "" mean none
  * @block_size:	of its volume, or 0 for any
  * @witness:	it has no data
  * @urgent:	it restores redundancy, so it should not share a link with other rebuilds
@@ -91,6 +107,7 @@ enum services_need { SERVICES_NONE, SERVICES_WANTED, SERVICES_NEEDED };
  */
 struct wish {
 	uint64_t bytes;
+	const char *class;
 	uint32_t block_size;
 	bool witness;
 	bool urgent;
@@ -109,6 +126,7 @@ enum lack {
 	LACK_EVACUATED,
 	LACK_SECOND_SITE,
 	LACK_TAKEN,
+	LACK_CLASS,
 	LACK_ROOM,
 	LACK_SECTORS,
 	LACK_ZONE,
@@ -137,8 +155,11 @@ struct placement {
 };
 
 /* choose.c */
-uint64_t room_on(const struct machine_view *machine);
-double fill_with(const struct machine_view *machine, double bytes);
+const struct pool_view *pool_for(const struct machine_view *machine, const struct wish *wish);
+uint64_t room_on(const struct machine_view *machine, const struct wish *wish);
+double fill_with(const struct machine_view *machine, const struct wish *wish, double bytes);
+void add_demand(struct machine_view *machine, const struct wish *wish);
+void drop_demand(struct machine_view *machine, const struct wish *wish);
 uint32_t count_in_zone(const struct cluster_view *view, const struct wish *wish, int machine);
 enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int machine);
 bool is_better(const struct cluster_view *view, const struct wish *wish, int machine, int than);
@@ -215,6 +236,7 @@ enum activity { VOLUME_IDLE, VOLUME_DOWN, VOLUME_PAUSED, VOLUME_BUSY };
  * @copy_bytes:	that a copy takes from a pool
  * @witness_bytes: likewise
  * @block_size:	its own
+ * @class:	of its pools. NULL and "" mean none
  * @marks:	for each machine, those of enum mark that @nodes do not tell
  * @move:	the one move that it can have
  * @nr:		number of @nodes
@@ -231,6 +253,7 @@ struct volume_view {
 	uint64_t copy_bytes;
 	uint64_t witness_bytes;
 	uint32_t block_size;
+	const char *class;
 	uint8_t marks[MAX_MACHINES];
 	struct move_view move;
 	int nr;

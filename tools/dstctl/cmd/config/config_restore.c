@@ -443,7 +443,7 @@ static int restore(struct context *ctx, bool catches_up)
 	if (!all)
 		return EXIT_REFUSED;
 	if (!ctx->nargs)
-		plan.status |= restore_pool(all);
+		plan.status |= restore_pools(all);
 	plan.inventory.config = all;
 	status = make_plan(&plan, all);
 	if (!status) {

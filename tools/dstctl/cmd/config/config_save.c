@@ -494,14 +494,18 @@ int volume_save(struct context *ctx)
 int config_save(struct context *ctx)
 {
 	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
+	const json_t *pools = kept(pool_paths());
 	struct file_error error;
 	json_t *all;
 	int status;
+	size_t i;
 
-	/* Without this file, the exports and volumes of the pool would be saved too. */
-	kept(read_json(POOL_FILE, &error));
-	if (error.fault && error.fault != FILE_MISSING)
-		return refuse("%s. First repair it: see 'dstctl status'", error.text);
+	/* Without its file, the exports and volumes of a pool would be saved too. */
+	for (i = 0; word_at(pools, i); i++) {
+		kept(read_json(word_at(pools, i), &error));
+		if (error.fault && error.fault != FILE_MISSING)
+			return refuse("%s. First repair it: see 'dstctl status'", error.text);
+	}
 	if (!strcmp(path, CONFIG_FILE) && claim_config())
 		return EXIT_REFUSED;
 	all = collect(ctx);

@@ -26,12 +26,14 @@ static const json_t *find(const json_t *list, const char *kind, const char *name
 /* Returns the copy of the first argument, or NULL after an error. */
 static const json_t *open_copy(const struct context *ctx, struct pool *pool)
 {
-	return pool_open(pool) ? NULL : find(pool->copies, "copy", ctx->args[0]);
+	return pool_open(pool, ctx->args[0]) ? NULL : find(pool->copies, "copy", ctx->args[0]);
 }
 
 static const json_t *open_snapshot(const struct context *ctx, struct pool *pool)
 {
-	return pool_open(pool) ? NULL : find(pool->snapshots, "snapshot", ctx->args[0]);
+	if (pool_open(pool, ctx->args[0]))
+		return NULL;
+	return find(pool->snapshots, "snapshot", ctx->args[0]);
 }
 
 static bool names_snapshot(const struct context *ctx)
@@ -53,7 +55,7 @@ const json_t *ready_snapshot(const struct pool *pool, const char *name)
 /* Adds each --tag to the object @tags. Returns false after an error. */
 static bool take_tags(const struct context *ctx, json_t *tags)
 {
-	const char *keys = "volume uuid id name device size active open cloning export";
+	const char *keys = "volume uuid id name device size active open cloning export in_pool";
 	const json_t *given = option_words(ctx, "tag"), *parts;
 	size_t i;
 
@@ -77,7 +79,7 @@ static bool take_size(const struct context *ctx, uint64_t *size)
 	if (!option_size(ctx, "size", size) || !option_size(ctx, "max-size", &max_size))
 		return false;
 	if (max_size)
-		*size = new_disk_size(*size, max_size, 0, option(ctx, "witness"));
+		*size = new_disk_size(*size, max_size, 0, option(ctx, "witness"), NULL);
 	return true;
 }
 
@@ -140,6 +142,7 @@ static int clone_lv(const struct context *ctx, const struct pool *pool, const ch
 	if (copy)
 		return make_lv(pool, name, 0, tags);
 	snapshot = ready_snapshot(pool, ctx->args[0]);
+	json_object_set(tags, CLASS_TAG, json_object_get(snapshot, CLASS_TAG));
 	return !snapshot ||
 	       snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"), (u32)seconds * 1000);
 }
@@ -158,6 +161,29 @@ static int choose_key(const struct context *ctx, const struct pool *pool, const 
 		return refuse("'%s' is not the name of a key", json_text(tags, "key"));
 	error = key_activate(ctx, json_text(tags, "key"), &key);
 	return error ? refuse_with(ENOKEY, "%s. See 'dstctl help key'", error) : 0;
+}
+
+/* A new copy goes to the pool that has anything of its volume, or else to one of its class. */
+static int open_for_copy(const char *word, const json_t *tags, struct pool *pool)
+{
+	struct pools pools;
+	struct pool *found;
+	const json_t *best;
+
+	if (pool_lock())
+		return EXIT_REFUSED;
+	pools_load(&pools);
+	found = pool_with(&pools, word) ?: pool_with(&pools, json_text(tags, "volume"));
+	if (!found && !any_pool(&pools)->error) {
+		best = best_pool(pools_json(&pools), class_of(tags),
+				 json_is(tags, "role", "witness"));
+		if (!best)
+			return refuse_with(ENODEV, "no pool here has %s. See 'dstctl pool list'",
+					   class_text(class_of(tags)));
+		found = pool_named(&pools, json_text(best, "name"));
+	}
+	*pool = *(found ?: pools.all);
+	return pool_prepare(pool);
 }
 
 /* Also "copy clone", which has a snapshot before the name of the volume. */
@@ -180,7 +206,8 @@ int copy_create(struct context *ctx)
 	if (!take_size(ctx, &size) || !take_tags(ctx, tags))
 		return EXIT_USAGE;
 	export.name = copy_name(first_name(tags), json_text(tags, "uuid"));
-	if (pool_open(&pool) || choose_key(ctx, &pool, export.name, tags) ||
+	if (open_for_copy(ctx->nargs > 1 ? ctx->args[0] : export.name, tags, &pool) ||
+	    choose_key(ctx, &pool, export.name, tags) ||
 	    (ctx->nargs > 1 ? clone_lv(ctx, &pool, export.name, tags) :
 			      make_lv(&pool, export.name, size, tags)))
 		return EXIT_REFUSED;
@@ -287,10 +314,10 @@ static const json_t *load_origin(const struct context *ctx, struct pool *pool)
 		json_object_set(copy, word_at(parts, 0), json_array_get(parts, 1));
 	}
 	json_object_set_new(copy, "name", json_string(ctx->args[0]));
-	*pool = (struct pool){ .config = kept(load_json(POOL_FILE)) };
+	*pool = (struct pool){ .config = config_with_copy(ctx->args[0]) };
 	if (i && pool->config && !strcmp(snapshot_name(copy), textf("%s+", ctx->args[0])))
 		return copy;
-	if (pool_load(pool))
+	if (pool_find(pool, ctx->args[0]))
 		return find(pool->copies, "copy", ctx->args[0]);
 	refuse("%s", pool->error);
 	return NULL;
@@ -326,7 +353,8 @@ int copy_accept(struct context *ctx)
 int copy_open(struct context *ctx)
 {
 	struct pool pool;
-	const json_t *snapshot = pool_open(&pool) ? NULL : ready_snapshot(&pool, ctx->args[0]);
+	const json_t *snapshot = pool_open(&pool, ctx->args[0]) ? NULL :
+				 ready_snapshot(&pool, ctx->args[0]);
 
 	if (!snapshot || snapshot_map(&pool, snapshot))
 		return EXIT_REFUSED;

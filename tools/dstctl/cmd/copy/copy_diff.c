@@ -40,7 +40,7 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 	const json_t *old, *new;
 	struct pool pool;
 
-	if (pool_open(&pool))
+	if (pool_open(&pool, new_name))
 		return EXIT_REFUSED;
 	old = json_find(pool.copies, "name", old_name ?: "");
 	if (old_name && !old)

@@ -70,7 +70,7 @@ int copy_rename(struct context *ctx)
 	struct pool pool;
 	size_t i;
 
-	if (check_volume_name(ctx->args[0]) || pool_open(&pool))
+	if (check_volume_name(ctx->args[0]) || pool_open(&pool, uuid))
 		return EXIT_REFUSED;
 	json_array_extend(lvs, pool.copies);
 	json_array_extend(lvs, pool.snapshots);

@@ -141,14 +141,14 @@ static int write_from(const char *path, const json_t *volume, struct update *upd
 static int write_from_snapshot(const char *name, const json_t *volume, struct update *update)
 {
 	struct pool pool;
-	const json_t *snapshot = pool_open(&pool) ? NULL : ready_snapshot(&pool, name);
+	const json_t *snapshot = pool_open(&pool, name) ? NULL : ready_snapshot(&pool, name);
 	int status;
 
 	if (!snapshot || snapshot_map(&pool, snapshot))
 		return EXIT_REFUSED;
 	pool_unlock();
 	status = write_from(snapshot_device(&pool, snapshot), volume, update);
-	if (!json_flag(snapshot, "open") && !pool_open(&pool))
+	if (!json_flag(snapshot, "open") && !pool_open(&pool, name))
 		snapshot_unmap(&pool, json_find(pool.snapshots, "name", name));
 	return status;
 }

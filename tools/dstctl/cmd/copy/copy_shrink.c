@@ -81,7 +81,7 @@ int copy_shrink(struct context *ctx)
 
 	if (!option_size(ctx, "size", &size))
 		return EXIT_USAGE;
-	if (pool_open(&pool))
+	if (pool_open(&pool, ctx->args[0]))
 		return EXIT_REFUSED;
 	copy = json_find(pool.copies, "name", ctx->args[0]);
 	if (!copy)

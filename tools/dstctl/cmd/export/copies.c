@@ -96,6 +96,7 @@ static json_t *add_copies(json_t *exports)
 			disk_start_read(&probes[i], json_text(export, "device"));
 		/* Collect the replies so far, so that few processes and pipes exist at once. */
 		children_wait(0);
+		children_thin_out();
 	}
 	for (i = 0; probes && i < nr; i++) {
 		add_role(json_array_get(exports, i), disk_start_wait(&probes[i]));

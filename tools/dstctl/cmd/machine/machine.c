@@ -147,8 +147,9 @@ int machine_sync(struct context *ctx)
 	if (must_keep(&error))
 		return refuse("%s. %s", error.text, CLUSTER_FILE_ADVICE);
 	if (option(ctx, "if-pending")) {
-		status = is_idle(&cluster) ? log_missing_ssh(&cluster) :
-					     sync_all(&cluster, &worked);
+		status = module_is_loaded() && end_interrupted_move(ctx, false);
+		status |= is_idle(&cluster) ? log_missing_ssh(&cluster) :
+					      sync_all(&cluster, &worked);
 		cluster_close(&cluster);
 		return (module_is_loaded() && heal_volumes(ctx, running_status)) || status;
 	}

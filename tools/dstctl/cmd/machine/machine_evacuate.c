@@ -49,11 +49,22 @@ static struct target *target_of(struct evacuation *e, const struct machine *mach
 	return &e->targets[machine - e->vol.cluster.all];
 }
 
-static const json_t *pool_of(struct evacuation *e, const struct machine *machine)
+/* Returns how many pools of a machine can be read. */
+static size_t readable_pools(struct evacuation *e, const struct machine *machine)
 {
-	const json_t *pool = json_object_get(target_of(e, machine)->status, "pool");
+	const json_t *pools = pools_in(target_of(e, machine)->status), *pool;
+	size_t count = 0, i;
 
-	return *json_text(pool, "error") ? NULL : pool;
+	json_array_foreach(pools, i, pool)
+		count += !*json_text(pool, "error");
+	return count;
+}
+
+static bool is_readable(struct evacuation *e, const struct machine *machine)
+{
+	size_t count = readable_pools(e, machine);
+
+	return count && count == json_array_size(pools_in(target_of(e, machine)->status));
 }
 
 static const char *tag_value(const struct evacuation *e)
@@ -98,9 +109,9 @@ static int inventory(struct evacuation *e, const char *name)
 	view_machines(&e->view, cluster, all_settings(cluster));
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		target_of(e, m)->status = m->away ? NULL : m->result;
-		view_pool(&e->view.machines[m - cluster->all], m);
-		target_of(e, m)->allowed = !word_at(to, 0) && m != e->from && pool_of(e, m) &&
-			!json_array_size(json_object_get(pool_of(e, m), "async_copies"));
+		view_pools(&e->view.machines[m - cluster->all], m);
+		target_of(e, m)->allowed = !word_at(to, 0) && m != e->from &&
+			readable_pools(e, m) && !e->view.machines[m - cluster->all].second_site;
 	}
 	for (i = 0; word_at(to, i); i++)
 		target_of(e, cluster_find(cluster, word_at(to, i)))->allowed = true;
@@ -134,15 +145,17 @@ static void add_entry(json_t *entries, const char *name, const json_t *source)
 
 static json_t *list_volumes(struct evacuation *e)
 {
-	json_t *entries = kept(json_array()), *item;
+	json_t *entries = kept(json_array()), *copies, *item;
 	const struct machine *m;
 	size_t i;
 
-	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++)
-		json_array_foreach(json_object_get(pool_of(e, m), "copies"), i, item)
+	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
+		copies = from_all_pools(target_of(e, m)->status, "copies");
+		json_array_foreach(copies, i, item)
 			if (m == e->from || json_is(item, "evacuates", tag_value(e)) ||
 			    may_have_node(e, json_text(item, "uuid")))
 				add_entry(entries, json_text(item, "volume"), item);
+	}
 	json_array_foreach(json_object_get(target_of(e, e->from)->status, "volumes"), i, item)
 		add_entry(entries, json_text(item, "name"), item);
 	return entries;
@@ -164,16 +177,23 @@ static uint64_t copies_of(struct evacuation *e, const json_t *entry)
 	return 0;
 }
 
-/* Returns the entries in the order of their copies. Only a lost machine makes that urgent. */
+/* The volumes of a lost machine go by their copies. Else the data goes first, to fill the links. */
+static uint64_t rank_of(struct evacuation *e, const json_t *entry)
+{
+	const json_t *copies = from_all_pools(target_of(e, e->from)->status, "copies");
+
+	if (!is_readable(e, e->from))
+		return copies_of(e, entry);
+	return !json_is(json_find(copies, "uuid", json_text(entry, "uuid")), "role", "data");
+}
+
 static json_t *by_urgency(struct evacuation *e, json_t *entries)
 {
 	json_t *sorted = kept(json_array()), *copies = kept(json_array()), *entry, *own;
 	size_t i, k;
 
-	if (pool_of(e, e->from))
-		return entries;
 	json_array_foreach(entries, i, entry) {
-		own = number_json(copies_of(e, entry));
+		own = number_json(rank_of(e, entry));
 		for (k = i; k && (uint64_t)json_integer_value(json_array_get(copies, k - 1)) >
 				 (uint64_t)json_integer_value(own); k--)
 			;
@@ -190,6 +210,7 @@ static struct wish wish_of(struct evacuation *e)
 	const struct move move = replacement_of(vol, node_on(vol, e->from), NULL);
 	struct wish wish = {
 		.bytes = move_size(&move), .witness = move.witness, .urgent = true,
+		.class = vol->class,
 		.services = json_array_size(json_object_get(vol->volume, "services")) ?
 			    SERVICES_WANTED : SERVICES_NONE,
 	};
@@ -557,7 +578,7 @@ static void count_snapshots(struct evacuation *e, const struct machine *machine,
 		if (machine != e->from)
 			json_object_set_new(first, "others",
 					    number_json(json_number(first, "others") + 1));
-		if (machine == e->from || (!pool_of(e, e->from) && *e->from->pool &&
+		if (machine == e->from || (!is_readable(e, e->from) && *e->from->pool &&
 					   strstr(json_text(lv, "pools"), e->from->pool)))
 			json_object_set(first, "there", json_true());
 	}
@@ -573,7 +594,7 @@ static json_t *lone_snapshots(struct evacuation *e, bool *complete)
 
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		m->result = NULL;
-		if (pool_of(e, m) && !m->away)
+		if (readable_pools(e, m) && !m->away)
 			machine_ask(m, WORDS("pool", "show"));
 	}
 	cluster_wait(cluster);
@@ -584,7 +605,7 @@ static json_t *lone_snapshots(struct evacuation *e, bool *complete)
 		    json_number(lv, "others") < (lvm_number(lv, "data_shards") ?: 1))
 			json_array_extend(lone, WORDS(textf("%s@%s", json_text(lv, "volume"),
 							    json_text(lv, "snapshot"))));
-	*complete = json_object_get(e->from->result, "snapshots");
+	*complete = json_object_get(e->from->result, "snapshots") && is_readable(e, e->from);
 	return lone;
 }
 

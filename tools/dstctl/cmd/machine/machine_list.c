@@ -12,12 +12,6 @@
 
 static const char *const health_names[] = { "healthy", "degraded", "down" };
 
-static bool is_in_pools(const json_t *volume, const json_t *pool)
-{
-	return pool_node_of(volume) ||
-	       json_find(json_object_get(pool, "copies"), "uuid", json_text(volume, "uuid"));
-}
-
 /* Returns an object with a key for each volume that has services here, even if it does not run. */
 static json_t *volumes_with_services(void)
 {
@@ -34,20 +28,28 @@ static json_t *volumes_with_services(void)
 	return names;
 }
 
-/* This is a step of "pool serve", so it leaves out the volumes that are not in pools. */
+/*
+ * This is a step of "pool serve", so it leaves out the volumes that are not in pools. "pool" is the
+ * first pool. If there are more, "pools" has all.
+ */
 static int print_own_status(const struct context *ctx)
 {
-	json_t *volumes = kept(full_status(ctx, NULL)), *pool;
+	json_t *volumes = kept(full_status(ctx, NULL)), *pools, *result, *copies, *volume;
 	size_t i;
 
 	if (!volumes)
 		return refused(ctx);
-	pool = pool_status_with_copies(ctx, volumes, NULL);
-	for (i = json_array_size(volumes); i--;)
-		if (!is_in_pools(json_array_get(volumes, i), pool))
+	pools = kept(pool_statuses_with_copies(ctx, volumes, NULL));
+	result = json_pack("{s:O*, s:O*, s:O, s:o}", "pool", json_array_get(pools, 0), "pools",
+			   json_array_size(pools) > 1 ? pools : NULL, "volumes", volumes,
+			   "services", volumes_with_services());
+	copies = from_all_pools(result, "copies");
+	for (i = json_array_size(volumes); i--;) {
+		volume = json_array_get(volumes, i);
+		if (!pool_node_of(volume) && !json_find(copies, "uuid", json_text(volume, "uuid")))
 			json_array_remove(volumes, i);
-	return print_json(json_pack("{s:o*, s:O, s:o}", "pool", pool, "volumes", volumes,
-				    "services", volumes_with_services()));
+	}
+	return print_json(result);
 }
 
 static void worsen(json_t *entry, enum health health)
@@ -114,29 +116,47 @@ static void check_services(struct cluster *cluster, json_t *volume)
 	}
 }
 
+/* Gives the entry of a machine its pools, each with the number of its copies. */
+static void add_pools(json_t *entry, const struct machine *m)
+{
+	json_t *pools = pools_in(m->result), *list = json_array(), *pool, *brief;
+	size_t i;
+
+	json_array_foreach(pools, i, pool) {
+		take_problems(entry, pool);
+		brief = json_copy(pool);
+		json_object_del(brief, "last_names");
+		json_object_del(brief, "copies");
+		if (!i)
+			json_object_set_new(entry, "pool", json_copy(brief));
+		json_object_set_new(brief, "copies",
+				    number_json(json_array_size(json_object_get(pool, "copies"))));
+		json_array_append_new(list, brief);
+	}
+	json_object_set_new(entry, "pools", list);
+	if (!i)
+		add_absence(entry, m);
+}
+
 static json_t *machine_json(struct cluster *cluster, const struct machine *m, const json_t *notes)
 {
-	json_t *pool = kept(json_copy(json_object_get(m->result, "pool"))), *entry, *item;
+	json_t *copies = from_all_pools(m->result, "copies"), *entry, *item;
 	const json_t *own = setting(cluster, machine_setting_id(cluster, m));
 	uint64_t pending = 0;
 	size_t i;
 
-	if (m == cluster->all && m->result && !pool)
+	if (m == cluster->all && m->result && !json_object_get(m->result, "pool"))
 		return NULL;
 	json_array_foreach(notes, i, item)
 		pending += note_is_for(item, m->pool);
-	entry = json_pack("{s:s, s:s, s:b, s:s, s:o, s:o, s:O*, s:[]}", "name", m->name,
+	entry = json_pack("{s:s, s:s, s:b, s:s, s:o, s:o, s:[]}", "name", m->name,
 			  "address", host_of(m->listen), "reachable", !m->away, "health", "healthy",
-			  "copies", number_json(json_array_size(json_object_get(pool, "copies"))),
-			  "pending", number_json(pending), "pool", pool, "problems");
-	json_object_del(pool, "copies");
+			  "copies", number_json(json_array_size(copies)),
+			  "pending", number_json(pending), "problems");
 	json_object_update_new(entry, json_pack("{s:s, s:b, s:b}", "zone", json_text(own, "zone"),
 						"maintenance", json_flag(own, "maintenance"),
 						"evacuated", json_flag(own, "evacuated")));
-	if (pool)
-		take_problems(entry, pool);
-	else
-		add_absence(entry, m);
+	add_pools(entry, m);
 	json_array_foreach(json_object_get(m->result, "volumes"), i, item) {
 		check_services(cluster, item);
 		take_problems(entry, item);
@@ -174,7 +194,8 @@ static void add_silent_holders(struct cluster *cluster, json_t *entry, const jso
 	const json_t *node;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		if (json_object_get(json_object_get(m->result, "pool"), "copies"))
+		if (json_object_get(m->result, "pool") &&
+		    !may_hide_copy(m->result, json_text(volume, "name")))
 			continue;
 		node = machine_node(m, volume, m == primary);
 		if (node)
@@ -184,10 +205,10 @@ static void add_silent_holders(struct cluster *cluster, json_t *entry, const jso
 
 static void add_volumes(struct cluster *cluster, json_t *by_uuid, const struct machine *m)
 {
-	json_t *item, *entry;
+	json_t *copies = from_all_pools(m->result, "copies"), *item, *entry;
 	size_t i;
 
-	json_array_foreach(json_object_get(json_object_get(m->result, "pool"), "copies"), i, item)
+	json_array_foreach(copies, i, item)
 		if (json_is(item, "owner", HOST_OWNER))
 			add_holder(volume_entry(by_uuid, json_text(item, "volume"),
 						json_text(item, "uuid")),
@@ -246,30 +267,43 @@ static void size_cell(struct table *table, const json_t *json, const char *key)
 	text_cell(table, json_object_get(json, key) ? sized(json_number(json, key)) : "");
 }
 
+static void add_cells(struct table *table, const json_t *m, const json_t *pool)
+{
+	text_cell(table, json_text(m, "name"));
+	text_cell(table, json_text(m, "address"));
+	text_cell(table, json_flag(m, "reachable") ? json_text(m, "health") : "unreachable");
+	size_cell(table, pool, "size");
+	size_cell(table, pool, "used");
+	size_cell(table, pool, "free");
+	text_cell(table, pool ? textf("%ju", (uintmax_t)json_number(pool, "copies")) : "");
+	table_cell(table, "%ju", (uintmax_t)json_number(m, "pending"));
+}
+
+/* Each pool has a row. */
 static void print_machines(const json_t *machines)
 {
-	bool has_zones = false;
-	const json_t *m, *pool;
+	bool has_zones = false, has_classes = false;
+	const json_t *m, *pools, *pool;
 	struct table *table;
-	size_t i;
+	size_t i, k;
 
-	json_array_foreach(machines, i, m)
-		has_zones |= !!*json_text(m, "zone");
-	table = table_new("MACHINE", "ADDRESS", "HEALTH", "SIZE", "FILLED", "ROOM", "COPIES",
-			  "PENDING", has_zones ? "ZONE" : NULL, NULL);
 	json_array_foreach(machines, i, m) {
-		pool = json_object_get(m, "pool");
-		text_cell(table, json_text(m, "name"));
-		text_cell(table, json_text(m, "address"));
-		text_cell(table,
-			  json_flag(m, "reachable") ? json_text(m, "health") : "unreachable");
-		size_cell(table, pool, "size");
-		size_cell(table, pool, "used");
-		size_cell(table, pool, "free");
-		text_cell(table, pool ? textf("%ju", (uintmax_t)json_number(m, "copies")) : "");
-		table_cell(table, "%ju", (uintmax_t)json_number(m, "pending"));
-		if (has_zones)
-			text_cell(table, json_text(m, "zone"));
+		has_zones |= !!*json_text(m, "zone");
+		json_array_foreach(json_object_get(m, "pools"), k, pool)
+			has_classes |= !!*json_text(pool, "class");
+	}
+	table = table_new("MACHINE", "ADDRESS", "HEALTH", "SIZE", "FILLED", "ROOM", "COPIES",
+			  "PENDING", has_classes ? "CLASS" : has_zones ? "ZONE" : NULL,
+			  has_classes && has_zones ? "ZONE" : NULL, NULL);
+	json_array_foreach(machines, i, m) {
+		pools = json_object_get(m, "pools");
+		for (k = 0; !k || k < json_array_size(pools); k++) {
+			add_cells(table, m, json_array_get(pools, k));
+			if (has_classes)
+				text_cell(table, json_text(json_array_get(pools, k), "class"));
+			if (has_zones)
+				text_cell(table, json_text(m, "zone"));
+		}
 	}
 	table_print(table);
 }

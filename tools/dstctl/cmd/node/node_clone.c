@@ -20,14 +20,13 @@ static bool names_disk(const json_t *array, const char *key, const char *path)
 static bool starts_at_boot(const char *path)
 {
 	const json_t *config = kept(load_json(CONFIG_FILE)), *volume;
-	struct pool pool;
 	size_t i;
 
 	json_array_foreach(json_object_get(config, "volumes"), i, volume)
 		if (names_disk(json_object_get(volume, "nodes"), "where", path))
 			return true;
 	return names_disk(json_object_get(config, "exports"), "device", path) ||
-	       (pool_load(&pool) && names_disk(pool.copies, "device", path));
+	       names_disk(all_copies(), "device", path);
 }
 
 int node_clone(struct context *ctx)

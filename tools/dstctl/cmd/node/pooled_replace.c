@@ -182,7 +182,7 @@ static int make_way(struct move *move, uint64_t number, bool *moved)
 		return 0;
 	if (vol->ctx->args[1] && !node)
 		return refuse_number(vol);
-	return check_fits(vol, move->to, size) ||
+	return check_new_copy(vol, move->to, size, !size, false) ||
 	       settle_move(vol, node, json_is(entry, "pool", move->to->pool), moved);
 }
 
@@ -237,6 +237,8 @@ int pooled_remove(struct context *ctx)
 	node = json_node(vol.volume, number);
 	if (!node && !repeated)
 		return refuse_number(&vol);
+	if (node && make_room_without(&vol, node))
+		return EXIT_REFUSED;
 	if ((node && remove_node(&vol, node, option(ctx, "force"))) || report_rest(&vol))
 		return EXIT_REFUSED;
 	if (ctx->json)

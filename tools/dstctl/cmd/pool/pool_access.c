@@ -61,7 +61,8 @@ static int take_addresses(const struct context *ctx, struct pool *pool)
 			return refuse("--allow: '%s' is no address. Each copy has its key anyway",
 				      rule);
 	trial.json = kept(json_pack("{s:s, s:[s], s:O}", "device", "none", "listen",
-				    option(ctx, "listen"), "allow", i ? allow : WORDS("any")));
+				    option(ctx, "listen") ?: before, "allow",
+				    i ? allow : WORDS("any")));
 	dst_export__remove(ctx->dst, trial.name);
 	if (start_export(ctx, &trial))
 		return refused(ctx);

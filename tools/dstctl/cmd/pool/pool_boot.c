@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Starts the exports and volumes of this machine's pool. LVM tags and superblocks describe them, so
- * "config save" leaves them out, and "config restore" adds them to what was saved.
+ * Starts the exports and volumes of this machine's pools. LVM tags and superblocks describe them,
+ * so "config save" leaves them out, and "config restore" adds them to what was saved.
  */
 #include <string.h>
 #include <unistd.h>
@@ -119,21 +119,18 @@ static int prepare_metadata(const struct pool *pool)
 	return status;
 }
 
-/* Activates the pool, if there is one, and adds its exports and volumes to @config. */
-int restore_pool(json_t *config)
+static int restore_pool(const char *path, json_t *config)
 {
 	struct pool pool;
 	const json_t *copy;
 	size_t i;
 	int status;
 
-	if (!path_exists(POOL_FILE))
-		return 0;
-	if (!pool_load(&pool))
+	if (!pool_load(&pool, path))
 		return refuse("%s", pool.error);
 	/* Store changed device names of the disks, or each status would search all devices. */
-	if (!json_equal(pool.config, kept(load_json(POOL_FILE))))
-		write_json(pool.config, POOL_FILE);
+	if (!json_equal(pool.config, kept(load_json(path))))
+		pool_save(&pool);
 	lvm_register_disks(&pool);
 	status = pool_note_repair(&pool);
 	if (pool_activate(&pool) ||
@@ -146,6 +143,18 @@ int restore_pool(json_t *config)
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;
+}
+
+/* Activates each pool, and adds its exports and volumes to @config. */
+int restore_pools(json_t *config)
+{
+	const json_t *paths = kept(pool_paths());
+	int status = end_interrupted_move(NULL, true);
+	size_t i;
+
+	for (i = 0; word_at(paths, i); i++)
+		status |= restore_pool(word_at(paths, i), config);
+	return end_interrupted_move(NULL, false) || status;
 }
 
 static int has_other_listener(const struct dst_export_info *info, void *listen)
@@ -189,7 +198,7 @@ int copy_start(struct context *ctx)
 	const json_t *copy;
 	struct pool pool;
 
-	if (!pool_load(&pool))
+	if (!pool_find(&pool, ctx->args[0]))
 		return refuse("%s", pool.error);
 	copy = json_find(pool.copies, "name", ctx->args[0]);
 	if (!json_is(copy, "owner", HOST_OWNER) || !json_is(copy, "state", "ready"))

@@ -25,7 +25,8 @@ int print_pool(const struct context *ctx, struct pool *pool)
 	json = pool_json(pool);
 	if (ctx->json)
 		return print_json(json_deep_copy(json));
-	printf("pool %s: %s, room for %s, at %s\n", pool_name(pool),
+	printf("pool %s: %s%s, room for %s, at %s\n", pool_name(pool),
+	       *json_text(json, "class") ? textf("class %s, ", json_text(json, "class")) : "",
 	       sized(json_number(json, "size")), sized(json_number(json, "free")),
 	       json_text(json, "listen"));
 	return 0;
@@ -48,6 +49,21 @@ static int check_sector_size(const struct pool *pool, const char *path)
 	return refuse("%s has sectors of %ju bytes, and %s of %ju. %s. %s", path, sector_size(path),
 		      first, sector_size(first), "All disks of a pool need the same sector size",
 		      "Give another disk, or format this one with that size");
+}
+
+/* Not even --overwrite takes a disk from a pool that is in use. */
+static int check_not_in_other_pool(const struct pool *pool, const json_t *row, const char *path)
+{
+	const json_t *paths = kept(pool_paths());
+	const char *file;
+	size_t i;
+
+	for (i = 0; *json_text(row, "vg_name") && (file = word_at(paths, i)); i++)
+		if (strcmp(file, pool->path ?: "") &&
+		    json_is(kept(load_json(file)), "group", json_text(row, "vg_name")))
+			return refuse_with(EBUSY, "%s belongs to another pool, in the group %s",
+					   path, json_text(row, "vg_name"));
+	return 0;
 }
 
 /*
@@ -78,7 +94,8 @@ int take_disks(const struct context *ctx, char *const *paths, struct pool *pool,
 		    json_is(row, "vg_name", json_text(pool->config, "group")) &&
 		    (!pool->thin || pool_find_disk(pool_disks(pool), path) || pool->error))
 			continue;
-		if (check_sector_size(pool, path) || check_may_overwrite(ctx, path, IN_POOL))
+		if (check_not_in_other_pool(pool, row, path) || check_sector_size(pool, path) ||
+		    check_may_overwrite(ctx, path, IN_POOL))
 			return EXIT_REFUSED;
 		json_array_extend(fresh, WORDS(path));
 	}
@@ -110,7 +127,7 @@ int extend_group(const struct context *ctx, const struct pool *pool, json_t *fre
 	if (wipe_disks(ctx, fresh) || (json_array_size(fresh) && lvm(pool, command)))
 		return EXIT_REFUSED;
 	lvm_register_disks(pool);
-	return write_json(pool->config, POOL_FILE);
+	return pool_save(pool);
 }
 
 /* Tells LVM the new size of each disk of the command line that has grown. */
@@ -161,7 +178,7 @@ static int use_disks(const struct context *ctx, struct pool *pool)
 }
 
 /* LVM takes fewer characters than a host name may have, such as the kernel's default "(none)". */
-static json_t *new_group_name(void)
+static const char *host_group_name(void)
 {
 	struct utsname host;
 	char *c;
@@ -170,7 +187,34 @@ static json_t *new_group_name(void)
 	for (c = host.nodename; *c; c++)
 		if (!isalnum((unsigned char)*c) && !strchr(".-+", *c))
 			*c = '_';
-	return json_sprintf("dst_%.24s", host.nodename);
+	return textf("dst_%.24s", host.nodename);
+}
+
+/* A pool that was removed while its disk was dead may have left its devices. */
+static bool is_taken(const char *group)
+{
+	const json_t *paths = kept(pool_paths());
+	size_t i;
+
+	for (i = 0; word_at(paths, i); i++)
+		if (json_is(kept(load_json(word_at(paths, i))), "group", group))
+			return true;
+	return path_exists(textf("/dev/mapper/%s-pool_tdata", join(split(group, "-"), "--")));
+}
+
+/* Each pool after the first one also has its class in the name, and a number if need be. */
+static json_t *new_group_name(const struct pool *pool)
+{
+	const char *class = json_text(pool->config, "class"), *base, *name;
+	int number = 1;
+
+	if (pool->path)
+		return json_string(host_group_name());
+	base = textf("%s%s%s", host_group_name(), *class ? "_" : "", class);
+	name = base;
+	while (is_taken(name))
+		name = textf("%s_%d", base, ++number);
+	return json_string(name);
 }
 
 /* The group's name has the host name, to avoid a clash if disks move to another machine. */
@@ -181,10 +225,12 @@ int make_from_disks(const struct context *ctx, struct pool *pool)
 	if (take_disks(ctx, ctx->args, pool, fresh))
 		return EXIT_REFUSED;
 	if (*json_text(pool->config, "group") && json_array_size(fresh))
-		return refuse_with(EEXIST, "the pool %s exists. 'dstctl pool add %s' enlarges it",
-				   pool_name(pool), join(fresh, " "));
+		return refuse_with(EEXIST,
+				   "the pool %s exists. 'dstctl pool add %s' enlarges it. %s",
+				   pool_name(pool), join(fresh, " "),
+				   "For another pool, give only blank disks, and --class");
 	if (json_array_size(fresh)) {
-		json_object_set_new(pool->config, "group", new_group_name());
+		json_object_set_new(pool->config, "group", new_group_name(pool));
 		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
 				"--physicalextentsize", "4m", "--pvmetadatacopies", "1",
 				"--metadatasize", metadata_area_for(pool),
@@ -224,7 +270,8 @@ int pool_add(struct context *ctx)
 	json_t *fresh = kept(json_array());
 	struct pool pool;
 
-	return pool_open(&pool) || take_disks(ctx, ctx->args, &pool, fresh) ||
+	return lock_chosen_pool(ctx, &pool) || pool_prepare(&pool) ||
+	       take_disks(ctx, ctx->args, &pool, fresh) ||
 	       extend_group(ctx, &pool, fresh) || keep_disks(ctx, &pool) ||
 	       use_disks(ctx, &pool) || print_pool(ctx, &pool);
 }

@@ -179,7 +179,7 @@ static int reduce_group(const struct context *ctx, struct pool *pool)
 	       pool_set_leaving(pool, NULL) || lvm(pool, reduce);
 }
 
-/* Removes LVM's label from a disk that has left the group, and the disk from POOL_FILE. */
+/* Removes LVM's label from a disk that has left the group, and the disk from the file. */
 static int release_disk(struct pool *pool, const char *path)
 {
 	const json_t *row = pool_find_disk(lvm_report(pool, "pv", "pv_name,pv_uuid,vg_name"), path);
@@ -194,7 +194,7 @@ static int release_disk(struct pool *pool, const char *path)
 	while (i--)
 		if (same_device(word_at(disks, i), path))
 			json_array_remove(disks, i);
-	return write_json(pool->config, POOL_FILE);
+	return pool_save(pool);
 }
 
 /* Takes dead disks out of the group. Without --force, LVM does that only if they are unused. */
@@ -215,7 +215,7 @@ static int drop_missing(const struct context *ctx, struct pool *pool)
 	json_array_foreach(disks, i, disk)
 		if (!is_block(json_text(disk, "pv_name")))
 			lvm_unregister_disk(disk);
-	return write_json(pool->config, POOL_FILE) || print_pool(ctx, pool);
+	return pool_save(pool) || print_pool(ctx, pool);
 }
 
 /* With one argument, the data moves to the other disks of the pool. */
@@ -227,9 +227,9 @@ int pool_replace(struct context *ctx)
 
 	if (ctx->nargs > 1 && same_device(old, ctx->args[1]))
 		return refuse("%s can't replace itself", old);
-	if (lock_disks() || pool_lock())
+	if (lock_disks() || lock_chosen_pool(ctx, &pool))
 		return EXIT_REFUSED;
-	if (!pool_load(&pool))
+	if (pool.error)
 		return drop_missing(ctx, &pool);
 	if (!*json_text(pool.thin, "data_percent"))
 		return refuse("the pool is not active. 'dstctl config restore' starts it");

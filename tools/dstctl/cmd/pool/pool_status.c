@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Adds the pool to the status, and compares its copies with the volumes that run. Also has "dstctl
- * pool list". The monitor calls this in a loop, so it must not use pool/words.c, which does not
- * free its memory.
+ * Adds the pools to the status, and compares their copies with the volumes that run. Also has
+ * "dstctl pool list". The monitor calls this in a loop, so it must not use pool/words.c, which does
+ * not free its memory.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -249,6 +249,7 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 		if (json_flag(copy, "active") && (!entry || json_is(entry, "policy", "sites")))
 			disk_start_read(&probes[i], json_text(copy, "device"));
 		children_wait(0);
+		children_thin_out();
 	}
 	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
 		disk_start = disk_start_wait(&probes[i]);
@@ -272,7 +273,7 @@ static void check_notes(json_t *pool)
 	const char *id;
 
 	json_object_foreach(json_object_get(file, "notes"), id, note) {
-		if (!note_is_for(note, json_text(pool, "id")) ||
+		if (!note_is_for(note, machine_pool_id(pool)) ||
 		    json_is(note, "kind", NOTE_DEPARTURE) ||
 		    json_number(note, "serial") + OVERDUE_SECONDS > (uint64_t)time(NULL))
 			continue;
@@ -287,33 +288,19 @@ static void check_notes(json_t *pool)
 	json_decref(file);
 }
 
-/**
- * pool_status_with_copies() - assess the pool of this machine, and its copies
- * @ctx:	the command line
- * @volumes:	from full_status(). Gets the problems of the copies, and the volumes that should run
- * @name:	of the wanted volume, or NULL for all
- *
- * Return: the new status of the pool, or NULL if there is no pool. With @name, also NULL unless the
- * pool has a problem that may concern this volume.
- */
-json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, const char *name)
+static json_t *status_of(const struct context *ctx, json_t *volumes, const char *name,
+			 const char *path)
 {
-	const json_t *volume = name ? json_array_get(volumes, 0) : NULL;
-	json_t *pool;
+	json_t *pool = pool_watch(path), *names = json_object_get(pool, "last_names");
 	bool concerned;
 
-	if (volume && !json_is(volume, "state", "stopped") && !is_pooled(ctx, name))
-		return NULL;
-	pool = pool_watch();
-	if (!pool)
-		return NULL;
 	assess_pool(pool);
 	check_notes(pool);
 	json_object_set_new(pool, "unready_copies", number_json(0));
 	json_object_set_new(pool, "async_copies", json_array());
 	check_copies(ctx, volumes, pool, name);
-	concerned = name && (*json_text(pool, "error") ||
-			     json_find(json_object_get(pool, "copies"), "volume", name));
+	concerned = name && (*json_text(pool, "error") ? !names || json_object_get(names, name) :
+			     !!json_find(json_object_get(pool, "copies"), "volume", name));
 	json_object_del(pool, "snapshots");
 	if (!name || (concerned && health_of(pool) != HEALTHY))
 		return pool;
@@ -321,13 +308,41 @@ json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, cons
 	return NULL;
 }
 
-/* Like pool_status_with_copies(), without the list "copies". */
-json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name)
+/**
+ * pool_statuses_with_copies() - assess the pools of this machine, and their copies
+ * @ctx:	the command line
+ * @volumes:	from full_status(). Gets the problems of the copies, and the volumes that should run
+ * @name:	of the wanted volume, or NULL for all
+ *
+ * Return: a new array with the status of each pool. With @name, only of those that have a problem
+ * which may concern this volume.
+ */
+json_t *pool_statuses_with_copies(const struct context *ctx, json_t *volumes, const char *name)
 {
-	json_t *pool = pool_status_with_copies(ctx, volumes, name);
+	const json_t *volume = name ? json_array_get(volumes, 0) : NULL;
+	json_t *pools = json_array(), *paths;
+	size_t i;
 
-	json_object_del(pool, "copies");
-	return pool;
+	if (volume && !json_is(volume, "state", "stopped") && !is_pooled(ctx, name))
+		return pools;
+	paths = pool_paths();
+	for (i = 0; word_at(paths, i); i++)
+		json_array_append_new(pools, status_of(ctx, volumes, name, word_at(paths, i)));
+	json_decref(paths);
+	return pools;
+}
+
+/* Like pool_statuses_with_copies(), without the lists of the contents. */
+json_t *pool_statuses(const struct context *ctx, json_t *volumes, const char *name)
+{
+	json_t *pools = pool_statuses_with_copies(ctx, volumes, name), *pool;
+	size_t i;
+
+	json_array_foreach(pools, i, pool) {
+		json_object_del(pool, "copies");
+		json_object_del(pool, "last_names");
+	}
+	return pools;
 }
 
 static void add_row(struct table *table, const json_t *pool)
@@ -352,20 +367,29 @@ static void add_row(struct table *table, const json_t *pool)
 
 int pool_list(struct context *ctx)
 {
-	json_t *volumes = full_status(ctx, NULL), *pool;
+	json_t *volumes = full_status(ctx, NULL), *pools, *pool;
+	bool has_classes = false;
 	struct table *table;
+	size_t i;
 
 	if (!volumes)
 		return refused(ctx);
-	pool = pool_status(ctx, volumes, NULL);
+	pools = pool_statuses(ctx, volumes, NULL);
 	json_decref(volumes);
 	if (ctx->json)
-		return print_json(json_pack("[o*]", pool));
-	if (!pool)
+		return print_json(pools);
+	if (!json_array_size(pools))
 		warn("this machine has no pool. 'dstctl pool create' makes one");
-	table = table_new("NAME", "HEALTH", "SIZE", "PROMISED", "ROOM", "DATA", "METADATA", NULL);
-	if (pool)
+	json_array_foreach(pools, i, pool)
+		has_classes |= !!*json_text(pool, "class");
+	table = table_new("NAME", "HEALTH", "SIZE", "PROMISED", "ROOM", "DATA", "METADATA",
+			  has_classes ? "CLASS" : NULL, NULL);
+	json_array_foreach(pools, i, pool) {
 		add_row(table, pool);
-	json_decref(pool);
+		if (has_classes)
+			table_cell(table, "%s",
+				   *json_text(pool, "class") ? json_text(pool, "class") : "-");
+	}
+	json_decref(pools);
 	return print_list(ctx, 0, NULL, table);
 }

@@ -110,7 +110,7 @@ const char *auto_snapshot_advice(const char *volume)
 	const json_t *snapshot;
 	struct pool pool;
 
-	if (!pool_load(&pool))
+	if (!pool_find(&pool, volume))
 		return NULL;
 	snapshot = auto_snapshot_of(pool.snapshots, json_find(pool.copies, "volume", volume));
 	if (!snapshot)

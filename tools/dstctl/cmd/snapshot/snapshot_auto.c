@@ -120,24 +120,41 @@ static int rotate(const struct context *ctx, struct pool *pool, const json_t *co
 	return status;
 }
 
+static int rotate_pool(const struct context *ctx, struct pool *pool, json_t *result)
+{
+	const json_t *copies = pool->copies, *copy;
+	const char *volume = ctx->args[0];
+	int status = pool_prepare(pool);
+	size_t i;
+
+	if (status)
+		return status;
+	json_array_foreach(copies, i, copy)
+		if (!pool->error && json_is(copy, "owner", HOST_OWNER) &&
+		    !json_is(copy, "state", "deleting") &&
+		    (!volume || json_is(copy, "volume", volume)))
+			status |= rotate(ctx, pool, copy, result);
+	return status;
+}
+
 int snapshot_auto(struct context *ctx)
 {
-	json_t *result = kept(json_array()), *copies, *copy;
+	json_t *result = kept(json_array()), *copy;
 	const char *volume = ctx->args[0];
-	struct pool pool;
+	struct pool *pool, *only;
+	struct pools pools;
 	int status = 0;
 	size_t i;
 
-	if (pool_open(&pool))
+	if (pool_lock())
 		return EXIT_REFUSED;
-	copies = pool.copies;
-	if (volume && !json_find(copies, "volume", volume))
+	pools_load(&pools);
+	only = volume ? pool_with(&pools, volume) ?: any_pool(&pools) : NULL;
+	if (only && !only->error && !json_find(only->copies, "volume", volume))
 		return refuse_with(ENOENT, "the pool has no copy of volume %s", volume);
-	json_array_foreach(copies, i, copy)
-		if (!pool.error && json_is(copy, "owner", HOST_OWNER) &&
-		    !json_is(copy, "state", "deleting") &&
-		    (!volume || json_is(copy, "volume", volume)))
-			status |= rotate(ctx, &pool, copy, result);
+	for (pool = pools.all; pool < pools_end(&pools); pool++)
+		if (!only || pool == only)
+			status |= rotate_pool(ctx, pool, result);
 	if (ctx->json)
 		return status || print_json(json_incref(result));
 	/* The timer would fill the log. */

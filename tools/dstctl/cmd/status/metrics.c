@@ -318,8 +318,7 @@ static void print_export_info(FILE *out, const json_t *exports)
 static int print_metrics(const struct context *ctx, FILE *out)
 {
 	json_t *volumes = full_status(ctx, NULL), *nodes = json_array();
-	json_t *pools = json_pack("[o*]", volumes ? pool_status(ctx, volumes, NULL) : NULL);
-	json_t *async = json_object_get(json_array_get(pools, 0), "async_copies");
+	json_t *pools = volumes ? pool_statuses(ctx, volumes, NULL) : NULL, *async = json_array();
 	json_t *exports = volumes ? status_exports(ctx, NULL) : NULL;
 	int status = 0;
 	size_t i;
@@ -338,6 +337,8 @@ static int print_metrics(const struct context *ctx, FILE *out)
 	fprintf(out, "dst_module_missing %d\n", !!json_find(volumes, "name", MODULE_ENTRY));
 	for (i = 0; i < json_array_size(volumes); i++)
 		json_array_extend(nodes, json_object_get(json_array_get(volumes, i), "nodes"));
+	for (i = 0; i < json_array_size(pools); i++)
+		json_array_extend(async, json_object_get(json_array_get(pools, i), "async_copies"));
 	if (!status) {
 		print_volume_info(out, volumes);
 		print_families(out, "volume", volume_metrics, volumes);
@@ -351,6 +352,7 @@ static int print_metrics(const struct context *ctx, FILE *out)
 	}
 	json_decref(volumes);
 	json_decref(pools);
+	json_decref(async);
 	json_decref(nodes);
 	json_decref(exports);
 	return status;

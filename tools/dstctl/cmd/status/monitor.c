@@ -375,6 +375,14 @@ static void report_moves(struct monitor *monitor)
 	json_decref(events);
 }
 
+static void add_pools(const struct context *ctx, json_t *volumes)
+{
+	json_t *pools = pool_statuses(ctx, volumes, NULL);
+
+	json_array_extend(volumes, pools);
+	json_decref(pools);
+}
+
 /* Forgets the volumes that are gone. Returns an exit status. */
 static int check_volumes(struct monitor *monitor)
 {
@@ -387,7 +395,7 @@ static int check_volumes(struct monitor *monitor)
 		return refused(monitor->ctx);
 	report_moves(monitor);
 	relocate_hosts(volumes);
-	json_array_append_new(volumes, pool_status(monitor->ctx, volumes, NULL));
+	add_pools(monitor->ctx, volumes);
 	states = json_object();
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		key = json_text(volume, is_volume(volume) ? "uuid" : "name");

@@ -29,8 +29,8 @@ static void print_page(const struct context *ctx, const json_t *volumes, const j
 		fputs("no volumes or exports here\n", out);
 }
 
-/* Returns the volumes, or NULL after an error. Sets @pool, and @exports unless the volume runs. */
-static json_t *collect(const struct context *ctx, json_t **pool, json_t **exports)
+/* Returns the volumes, or NULL after an error. Sets @pools, and @exports unless the volume runs. */
+static json_t *collect(const struct context *ctx, json_t **pools, json_t **exports)
 {
 	const char *name = ctx->nargs ? ctx->args[0] : NULL;
 	json_t *volumes = full_status(ctx, name);
@@ -41,18 +41,19 @@ static json_t *collect(const struct context *ctx, json_t **pool, json_t **export
 		return NULL;
 	volumes = volumes ?: json_array();
 	if (!err || err == ENOENT || err == ENODEV)
-		*pool = pool_status(ctx, volumes, name);
+		*pools = pool_statuses(ctx, volumes, name);
 	if (runs)
 		return volumes;
 	*exports = status_exports(ctx, name);
-	if (*exports && (!name || *pool || json_array_size(volumes) || json_array_size(*exports)))
+	if (*exports && (!name || json_array_size(*pools) || json_array_size(volumes) ||
+			 json_array_size(*exports)))
 		return volumes;
 	json_decref(volumes);
 	/* The second call sets the error message again. */
 	return *exports ? full_status(ctx, name) : NULL;
 }
 
-static int exit_status(const json_t *volumes, const json_t *pool, const json_t *exports)
+static int exit_status(const json_t *volumes, const json_t *pools, const json_t *exports)
 {
 	enum health worst = HEALTHY;
 	size_t i;
@@ -63,37 +64,38 @@ static int exit_status(const json_t *volumes, const json_t *pool, const json_t *
 	for (i = 0; i < json_array_size(volumes); i++)
 		if (health_of(json_array_get(volumes, i)) > worst)
 			worst = health_of(json_array_get(volumes, i));
-	if (pool && health_of(pool) > worst)
-		worst = health_of(pool);
+	for (i = 0; i < json_array_size(pools); i++)
+		if (health_of(json_array_get(pools, i)) > worst)
+			worst = health_of(json_array_get(pools, i));
 	return worst == DOWN ? EXIT_DOWN : worst == DEGRADED ? EXIT_DEGRADED : 0;
 }
 
 /* Returns the status as text or JSON, or NULL after an error message. The caller frees it. */
 static char *render_status(const struct context *ctx, int *status)
 {
-	json_t *pool = NULL, *exports = NULL, *volumes = collect(ctx, &pool, &exports);
+	json_t *pools = NULL, *exports = NULL, *volumes = collect(ctx, &pools, &exports);
 	struct terminal terminal = standard_terminal();
 	char *text = NULL;
-	size_t len;
+	size_t len, i;
 	FILE *out = volumes ? open_memstream(&text, &len) : NULL;
 
-	*status = out ? exit_status(volumes, pool, exports) : refused(ctx);
+	*status = out ? exit_status(volumes, pools, exports) : refused(ctx);
 	if (out)
 		add_exported_volumes(volumes, exports);
 	if (out && ctx->json) {
-		json_array_append(volumes, pool);
+		json_array_extend(volumes, pools);
 		json_dumpf(volumes, out, option(ctx, "watch") ? JSON_COMPACT : JSON_INDENT(2));
 		fputc('\n', out);
 	} else if (out) {
 		print_page(ctx, volumes, exports, out);
-		if (pool)
-			print_status(out, pool, &terminal);
+		for (i = 0; i < json_array_size(pools); i++)
+			print_status(out, json_array_get(pools, i), &terminal);
 		print_pending_reboot(ctx, out);
 	}
 	if (out)
 		fclose(out);
 	json_decref(volumes);
-	json_decref(pool);
+	json_decref(pools);
 	json_decref(exports);
 	return text;
 }

@@ -12,7 +12,7 @@
 bool knows_machines(void)
 {
 	const json_t *hints = json_object_get(cluster_file_read(), "machines");
-	const char *own = json_text(kept(load_json(POOL_FILE)), "id");
+	const char *own = machine_pool_id(kept(load_json(POOL_FILE)));
 
 	return !getenv(STEP_VARIABLE) && json_object_size(hints) > !!json_object_get(hints, own);
 }

@@ -59,7 +59,8 @@ static int take_request(struct request *r)
 			return usage_error(ctx, "--%s needs the disks as arguments", name);
 	if (!option_size(ctx, "size", &r->size) || !option_size(ctx, "max-size", &r->max_size) ||
 	    !option_bytes(ctx, "block-size", false, &block) ||
-	    !option_number(ctx, "copies", 1, MAX_COPIES, &copies) || take_parity(r))
+	    !option_number(ctx, "copies", 1, MAX_COPIES, &copies) || take_parity(r) ||
+	    !option_class(ctx, &r->placement.wish.class))
 		return EXIT_USAGE;
 	if (r->size % 4096)
 		return refuse_odd_size(ctx, r->size);
@@ -114,14 +115,17 @@ static int fit_to_cluster(struct request *r)
 static void size_nodes(struct request *r)
 {
 	const struct cluster_view *view = &r->survey.view;
+	const struct pool_view *pool;
 	uint64_t largest = 0, limit;
 	int i;
 
-	for (i = 0; i < view->nr; i++)
-		largest = view->machines[i].limit > largest ? view->machines[i].limit : largest;
+	for (i = 0; i < view->nr; i++) {
+		pool = pool_for(&view->machines[i], &r->placement.wish);
+		largest = pool && pool->limit > largest ? pool->limit : largest;
+	}
 	limit = r->max_size ?: limit_for_pools(r->size, largest);
-	r->placement.copy_bytes = new_disk_size(r->size, limit, (uint8_t)r->data, false);
-	r->placement.witness_bytes = new_disk_size(r->size, limit, (uint8_t)r->data, true);
+	r->placement.copy_bytes = new_disk_size(r->size, limit, (uint8_t)r->data, false, NULL);
+	r->placement.witness_bytes = new_disk_size(r->size, limit, (uint8_t)r->data, true, NULL);
 }
 
 /* Returns the machines of an earlier command for this name, or NULL. It may be unfinished. */
@@ -131,8 +135,7 @@ const json_t *earlier_machines(struct survey *survey, const char *volume)
 	const json_t *copy;
 
 	for (m = survey->cluster.all; m < cluster_end(&survey->cluster); m++) {
-		copy = json_find(json_object_get(json_object_get(m->result, "pool"), "copies"),
-				 "volume", volume);
+		copy = json_find(from_all_pools(m->result, "copies"), "volume", volume);
 		if (copy)
 			return split(json_text(copy, "machines"), "+");
 	}
@@ -184,6 +187,7 @@ static json_t *explain_machine(const struct request *r, int machine)
 {
 	const struct machine_view *m = &r->survey.view.machines[machine];
 	const char *role = "", *why = why_not_chosen(r, machine);
+	const struct wish wish = { .class = r->placement.wish.class };
 	int i;
 
 	for (i = 0; i < r->placement.nr; i++) {
@@ -192,7 +196,7 @@ static json_t *explain_machine(const struct request *r, int machine)
 		role = role_at(r, i);
 		why = i >= r->placement.copies ? "has the fewest witnesses of the others" :
 		      textf("is among the emptiest%s: %.0f %% promised afterwards",
-			    *m->zone ? " of its zone" : "", 100 * fill_with(m, 0));
+			    *m->zone ? " of its zone" : "", 100 * fill_with(m, &wish, 0));
 	}
 	return json_pack("{s:s, s:s, s:s, s:s}", "name", m->name, "zone", m->zone, "gets", role,
 			 "reason", why);

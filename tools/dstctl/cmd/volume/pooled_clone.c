@@ -65,6 +65,7 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 {
 	static struct placement p;
 	static struct survey s;
+	const struct pool_view *pool;
 	const json_t *earlier;
 	const struct machine *m;
 	json_t *names;
@@ -76,6 +77,7 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 		return holders;
 	p.copies = (int)json_array_size(holders);
 	p.copy_bytes = json_number(c->snapshot, "size");
+	p.wish.class = class_of(c->snapshot);
 	for (i = 0; word_at(holders, i); i++) {
 		m = cluster_find(&c->vol.cluster, word_at(holders, i));
 		m = cluster_locate(&s.cluster, m->pool);
@@ -83,8 +85,8 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 			return holders;
 		p.wish.marks[m - s.cluster.all] = MARK_SNAPSHOT |
 						  (m == s.cluster.all ? MARK_HERE : 0);
-		p.wish.block_size = MAX(p.wish.block_size,
-					s.view.machines[m - s.cluster.all].block_size);
+		pool = pool_for(&s.view.machines[m - s.cluster.all], &p.wish);
+		p.wish.block_size = MAX(p.wish.block_size, pool ? pool->block_size : 0);
 	}
 	for (i = 0; word_at(witnesses, i); i++) {
 		m = cluster_locate(&s.cluster, word_at(witnesses, i));
@@ -179,11 +181,15 @@ static int choose_sources(struct cloning *c)
 static int check_space(struct cloning *c, size_t i)
 {
 	const struct machine *m = machine_at(c, i);
+	const json_t *pool;
 
+	c->vol.class = class_of(c->snapshot);
 	if (!c->sources[i] || copy_on(&c->vol, m))
-		return check_fits(&c->vol, m, disk_size(c, i));
+		return check_new_copy(&c->vol, m, disk_size(c, i), i >= c->nr_data, false);
+	pool = json_find(json_object_get(m->view, "pools"), "name",
+			 json_text(c->sources[i], "in_pool"));
 	return check_fits(&c->vol, m, 0) ||
-	       check_promise(json_object_get(m->view, "pool"), m->name, disk_size(c, i));
+	       check_promise(pool ?: json_object_get(m->view, "pool"), m->name, disk_size(c, i));
 }
 
 /* Also refuses to repeat a clone that was completed, because it may have other data by now. */

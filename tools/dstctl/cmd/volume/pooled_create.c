@@ -24,6 +24,7 @@
  * @size:	in bytes
  * @max_size:	in bytes, or 0
  * @data:	its shards of data; 0 without parity
+ * @spreading:	its policy's
  * @begun:	an earlier command has written to its copies
  */
 struct creation {
@@ -35,6 +36,7 @@ struct creation {
 	uint64_t size;
 	uint64_t max_size;
 	uint8_t data;
+	struct spreading spreading;
 	bool begun;
 };
 
@@ -45,11 +47,11 @@ static struct machine *machine_at(struct creation *c, size_t i)
 
 static uint64_t disk_size(const struct creation *c, size_t i)
 {
-	return new_disk_size(c->size, c->max_size, c->data, i >= c->nr_data);
+	return new_disk_size(c->size, c->max_size, c->data, i >= c->nr_data, &c->spreading);
 }
 
-/* The size of the disks depends on these parameters, before a policy can be asked. */
-int take_shard_params(const struct context *ctx, uint64_t *data, uint64_t *parity)
+/* The size of the disks depends on some parameters, before a policy can be asked. */
+int take_param(const struct context *ctx, const char *wanted, uint64_t *found)
 {
 	char name[DST_PARAM_NAME_MAX + 2];
 	uint64_t value;
@@ -60,10 +62,14 @@ int take_shard_params(const struct context *ctx, uint64_t *data, uint64_t *parit
 			continue;
 		if (!parse_param(ctx, ctx->opts[i].value, name, &value))
 			return EXIT_USAGE;
-		*data = strcmp(name, "data") ? *data : value;
-		*parity = strcmp(name, "parity") ? *parity : value;
+		*found = strcmp(name, wanted) ? *found : value;
 	}
 	return 0;
+}
+
+int take_shard_params(const struct context *ctx, uint64_t *data, uint64_t *parity)
+{
+	return take_param(ctx, "data", data) ?: take_param(ctx, "parity", parity);
 }
 
 int check_shard_counts(const struct context *ctx, uint64_t data, uint64_t parity)
@@ -75,10 +81,16 @@ int check_shard_counts(const struct context *ctx, uint64_t data, uint64_t parity
 
 static int take_shards(const struct context *ctx, struct creation *c)
 {
-	uint64_t data = 0, parity = 0;
+	uint64_t data = 0, parity = 0, copies = 2, spare = 1;
 
-	if (take_shard_params(ctx, &data, &parity))
+	if (take_shard_params(ctx, &data, &parity) || take_param(ctx, "copies", &copies) ||
+	    take_param(ctx, "spare", &spare))
 		return EXIT_USAGE;
+	if (!strcmp(option(ctx, "policy") ?: data ? "spread" : "", "spread"))
+		c->spreading = (struct spreading){
+			.holders = data ? data + parity : copies, .nodes = c->nr_data,
+			.spare = spare,
+		};
 	if ((!data && !parity) || strcmp(option(ctx, "policy") ?: "spread", "spread"))
 		return 0;
 	if (option(ctx, "async-on"))
@@ -111,7 +123,8 @@ static int take_options(const struct context *ctx, struct creation *c)
 	c->nr = json_array_size(c->names);
 	if (ctx->nargs > 1 || !c->nr_sync)
 		return usage_error(ctx, "give either nodes, or --on MACHINE,MACHINE");
-	if (!option_size(ctx, "size", &c->size) || !option_size(ctx, "max-size", &c->max_size))
+	if (!option_size(ctx, "size", &c->size) || !option_size(ctx, "max-size", &c->max_size) ||
+	    !option_class(ctx, &c->vol.class))
 		return EXIT_USAGE;
 	if (c->size % 4096)
 		return refuse_odd_size(ctx, c->size);
@@ -146,7 +159,7 @@ static void choose_limit(struct creation *c)
 	size_t i;
 
 	for (i = 0; !c->max_size && i < c->nr_data; i++) {
-		pool = json_object_get(machine_at(c, i)->view, "pool");
+		pool = pool_on(&c->vol, machine_at(c, i), false);
 		c->max_size = limit_for_pools(c->size, json_number(pool, "size") *
 						       (json_number(pool, "overcommit") ?: 1));
 	}
@@ -194,9 +207,7 @@ static int check_machines(struct creation *c)
 		for (k = 0; k < i; k++)
 			if (machine_at(c, k) == m)
 				return refuse("the machine %s is given twice", m->name);
-		if (check_fits(vol, m, 0) ||
-		    check_copy_room(json_object_get(m->view, "pool"), m->name, copy_on(vol, m),
-				    disk_size(c, i), is_async_at(c, i)))
+		if (check_new_copy(vol, m, disk_size(c, i), i >= c->nr_data, is_async_at(c, i)))
 			return EXIT_REFUSED;
 		copy = copy_on(vol, m);
 		missing |= !copy;
@@ -277,7 +288,7 @@ static int start(struct creation *c)
 	if (c->max_size)
 		json_array_extend(command, WORDS(textf("--max-size=%ju", (uintmax_t)c->max_size)));
 	json_array_extend(command, WORDS(textf("--size=%ju", (uintmax_t)c->size)));
-	pass_options(vol->ctx, command, "on witness-on async-on size max-size");
+	pass_options(vol->ctx, command, "on witness-on async-on size max-size class");
 	if (!all_new || !blank)
 		return machine_run(&vol->cluster, vol->primary,
 				   WORDS("volume", "assemble", vol->name,

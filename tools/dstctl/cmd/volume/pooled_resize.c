@@ -5,11 +5,6 @@
  */
 #include "cmd/pooled.h"
 
-static const char *number_word(uint64_t number)
-{
-	return textf("%ju", (uintmax_t)number);
-}
-
 static bool has_data(const struct pooled *vol, const struct machine *machine)
 {
 	return json_is(copy_on(vol, machine), "role", "data") && node_on(vol, machine);
@@ -124,7 +119,7 @@ static int await_devices(struct pooled *vol, uint64_t size)
 
 static int resize(struct pooled *vol, uint64_t size)
 {
-	uint64_t disk = disk_size_of(vol, node_share(vol->volume, size));
+	uint64_t disk = disk_size_of(vol, slots_for(vol->volume, size, 0));
 	uint64_t now = json_number(vol->volume, "size");
 	int status;
 

@@ -330,6 +330,8 @@ int volume_set(struct context *ctx)
 		return usage_error(ctx, "give at least one setting");
 	if (option(ctx, "heal"))
 		return volume_set_healing(ctx);
+	if (option(ctx, "class"))
+		return volume_set_class(ctx);
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
 	    !take_limit(ctx, &settings) || !take_dirty_limit(ctx, &settings) ||
 	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||

@@ -169,6 +169,8 @@ static int check_kind(const struct context *ctx)
 	    (option(ctx, "copies") || option(ctx, "parity") || option(ctx, "dry-run")))
 		return usage_error(ctx, "--copies, --parity and --dry-run let DST choose the %s",
 				   "machines, so they take no nodes and no --on");
+	if (!is_placed(ctx) && !option(ctx, "on") && option(ctx, "class"))
+		return usage_error(ctx, "--class is for pools, so it takes no nodes");
 	if (!option(ctx, "on") && (option(ctx, "witness-on") || option(ctx, "async-on")))
 		return usage_error(ctx, "--witness-on and --async-on need --on MACHINES");
 	if (option(ctx, "raw"))
