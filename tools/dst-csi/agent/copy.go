@@ -43,10 +43,11 @@ func (a *Agent) reconcileCopies(ctx context.Context, pool *poolState, failures m
 	}
 	volumes := slices.DeleteFunc(all.Items, func(v api.DstVolume) bool { return v.ReplicaOn(a.Machine) == nil })
 	// If the pool can't be read, report no copies: the DstMachine shows that error.
+	a.suspendHungExports(pool, volumes)
 	if pool.err != nil && pool.err != errNoPool {
-		a.suspendHungExports(pool, volumes)
 		return false
 	}
+	volumes = slices.DeleteFunc(volumes, func(v api.DstVolume) bool { return pool.Hides(api.CopyName(v.Name, v.Spec.UUID)) != nil })
 	// All machines work in the same order, so the first claims need not wait for the last ones.
 	slices.SortFunc(volumes, func(x, y api.DstVolume) int {
 		return cmp.Or(cmp.Compare(x.Spec.Time, y.Spec.Time), cmp.Compare(x.Name, y.Name))
@@ -78,11 +79,13 @@ func (a *Agent) reconcileCopies(ctx context.Context, pool *poolState, failures m
 // volumes would wait for the disk, on any machine. The commands run in the background, because they end
 // only when the disk answers again.
 func (a *Agent) suspendHungExports(pool *poolState, volumes []api.DstVolume) {
-	if dstctl.Code(pool.err) != dstctl.Hangs || pool.suspending.Swap(true) {
+	if pool.listError() == nil || pool.suspending.Swap(true) {
 		return
 	}
 	for _, v := range volumes {
-		if name := api.CopyName(v.Name, v.Spec.UUID); pool.isExported(name) && !pool.exports[name].Suspended {
+		name := api.CopyName(v.Name, v.Spec.UUID)
+		hangs := dstctl.Code(pool.err) == dstctl.Hangs || (pool.Hides(name) != nil && pool.Hides(name).Hangs)
+		if hangs && pool.isExported(name) && !pool.exports[name].Suspended {
 			go a.Host.Run("export", "suspend", name, "--force") // a volume with its last copy here waits in any case
 		}
 	}

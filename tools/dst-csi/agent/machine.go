@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"time"
 
 	coordination "k8s.io/api/coordination/v1"
@@ -90,6 +91,13 @@ func (a *Agent) machineStatus(ctx context.Context, pool *poolState) (s api.Machi
 	if !s.PoolFailed && a.isUnreachable(ctx) {
 		s.Problem, s.PoolFailed = "most machines can't reach the pool at "+p.Listen+". Check the firewall and the links of this machine", true
 	}
+	if p.ByClassOnly {
+		s.Free = 0
+	}
+	for class, free := range pool.FreeByClass() {
+		s.Classes = append(s.Classes, api.PoolClass{Name: class, Free: free})
+	}
+	slices.SortFunc(s.Classes, func(x, y api.PoolClass) int { return cmp.Compare(x.Name, y.Name) })
 	s.ShownFree = resource.NewQuantity(p.Free>>20<<20, resource.BinarySI).String()
 	s.Orphans, s.OrphanSnapshots, err = a.findOrphans(ctx, &pool.Pool)
 	return s, err

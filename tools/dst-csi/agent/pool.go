@@ -37,6 +37,14 @@ type export struct {
 
 func (p *poolState) isExported(name string) bool { return p.exports[name].Name != "" }
 
+// listError returns why the lists may lack a logical volume that exists, or nil.
+func (p *poolState) listError() error {
+	if len(p.Unreadable) > 0 {
+		return errors.New(p.Unreadable[0].Error)
+	}
+	return p.err
+}
+
 // poolFault has the errors of the last changes to a pool. They are the only sign of a disk that can be
 // read, but not written.
 type poolFault struct {

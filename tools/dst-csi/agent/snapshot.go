@@ -194,8 +194,8 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 	if state := s.StateOn(a.Machine); pool == nil || !holds || (state != api.PartReady && state != api.PartLost) {
 		pool = a.readPool(ctx)
 	}
-	if pool.err != nil && pool.err != errNoPool {
-		return pool.err
+	if err := pool.listError(); err != nil && err != errNoPool {
+		return err
 	}
 	var err error
 	for _, lv := range pool.Snapshots {
@@ -204,8 +204,8 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 			pool = a.readPool(ctx)
 		}
 	}
-	if err != nil || (pool.err != nil && pool.err != errNoPool) {
-		return errors.Join(err, pool.err)
+	if err != nil || (pool.listError() != nil && pool.err != errNoPool) {
+		return errors.Join(err, pool.listError())
 	}
 	if !holds {
 		return a.reportPart(ctx, s, api.PartGone, "", nil)

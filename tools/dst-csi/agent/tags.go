@@ -22,7 +22,7 @@ func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 func tagsOf(i *api.Identity) map[string]string {
 	tags := map[string]string{
 		"owner": owner, "key": keyName, "pv": i.Request, "bytes": decimal(i.Size), "max_size": decimal(i.MaxSize),
-		"copies": strconv.Itoa(i.Copies), "shared": strconv.FormatBool(i.Shared), "pool": i.Pool,
+		"copies": strconv.Itoa(i.Copies), "shared": strconv.FormatBool(i.Shared), "pool": i.Pool, "pool_class": i.PoolClass,
 		"block_size": decimal(i.BlockSize), "zone_key": i.ZoneKey, "made": decimal(i.Time), "namespace": i.Claim.Namespace,
 		"claim": i.Claim.Name, "class": i.Claim.Class, "fs": i.Claim.FSType, "access": i.Claim.Access,
 	}
@@ -35,6 +35,7 @@ func identityOf(lv dstctl.Copy) api.Identity {
 		Request: lv.Text("pv"), UUID: lv.Text("uuid"), Size: lv.Number("bytes"), MaxSize: lv.Number("max_size"),
 		Copies: int(min(max(lv.Number("copies"), 1), 3)), Shared: lv.Text("shared") == "true",
 		BlockSize: lv.Number("block_size"), Pool: lv.Text("pool"), ZoneKey: lv.Text("zone_key"), Time: lv.Number("made"),
+		PoolClass: lv.Text("pool_class"),
 		Claim: api.Claim{Namespace: lv.Text("namespace"), Name: lv.Text("claim"), Class: lv.Text("class"),
 			FSType: lv.Text("fs"), Access: lv.Text("access")},
 	}
@@ -59,7 +60,7 @@ func orphanSnapshot(lv dstctl.Copy, machine string) api.OrphanSnapshot {
 	return api.OrphanSnapshot{
 		Name: lv.Text("snapshot"),
 		Spec: api.SnapshotSpec{Volume: lv.Text("volume"), UUID: lv.Text("uuid"), MaxSize: lv.Number("max_size"),
-			BlockSize: lv.Number("block_size"), Clone: lv.Text("for_clone"), Recovered: true},
+			BlockSize: lv.Number("block_size"), PoolClass: lv.Text("pool_class"), Clone: lv.Text("for_clone"), Recovered: true},
 		Attempt: api.Attempt{ID: lv.Text("id"), Generation: lv.Number("generation"), Size: lv.Number("volume_size"),
 			Time: lv.Number("time"), Holders: []string{machine}, Closed: true},
 	}

@@ -36,6 +36,14 @@ type DstMachineList struct {
 	Items []DstMachine `json:"items"`
 }
 
+// PoolClass describes the pools of one class on a machine.
+type PoolClass struct {
+	// Name is that of "dstctl pool create --class".
+	Name string `json:"name"`
+	// Free is the most space that one of these pools can still reserve, in bytes.
+	Free int64 `json:"free"`
+}
+
 // MachineStatus describes the pool of a machine.
 type MachineStatus struct {
 	// Pool is the name of the thin pool, without its group; empty if there is none.
@@ -46,6 +54,8 @@ type MachineStatus struct {
 	Free int64 `json:"free,omitempty"`
 	// ShownFree is Free with a unit, for "kubectl get".
 	ShownFree string `json:"shownFree,omitempty"`
+	// Classes are the classes that the machine's pools have.
+	Classes []PoolClass `json:"classes,omitempty"`
 	// BlockSize is the sector size of the pool, in bytes.
 	BlockSize int64 `json:"blockSize,omitempty"`
 	// Version is the version of the loaded kernel module, such as "1.0.2".

@@ -41,6 +41,8 @@ type SnapshotSpec struct {
 	UUID string `json:"uuid"`
 	// MaxSize is the volume's maximum size. Each clone inherits it.
 	MaxSize int64 `json:"maxSize"`
+	// PoolClass is the class of the volume's pools. A clone needs the same one.
+	PoolClass string `json:"poolClass,omitempty"`
 	// BlockSize is the volume's sector size. Each clone inherits it.
 	BlockSize int64 `json:"blockSize,omitempty"`
 	// Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The

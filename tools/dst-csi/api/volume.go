@@ -76,6 +76,8 @@ type Identity struct {
 	Shared bool `json:"shared,omitempty"`
 	// Pool is the name of the thin pools that may have its replicas; empty for any.
 	Pool string `json:"pool,omitempty"`
+	// PoolClass is the class of the pools that may have its data; empty for the class of each machine's first pool.
+	PoolClass string `json:"poolClass,omitempty"`
 	// ZoneKey is the label of a Node that names its zone.
 	ZoneKey string `json:"zoneKey,omitempty"`
 	// Claim is the PersistentVolumeClaim for which the volume was created.

@@ -74,16 +74,29 @@ func footprint(size int64, witness bool) int64 {
 	return size + metadata
 }
 
-// room returns each machine's free bytes, less what its replicas still need to be created or enlarged.
-func (c *cluster) room() map[string]int64 {
+// free returns the bytes that the pools of a class can take. ok is false if the machine lacks that class.
+func (m *machine) free(class string) (bytes int64, ok bool) {
+	if class == "" {
+		return m.Free, true
+	}
+	if i := slices.IndexFunc(m.Classes, func(c api.PoolClass) bool { return c.Name == class }); i >= 0 {
+		return m.Classes[i].Free, true
+	}
+	return 0, false
+}
+
+// room returns each machine's free bytes in a class, less what its replicas still need to be created or enlarged.
+// The first pool may have any class, so replicas without a class count for each.
+func (c *cluster) room(class string) map[string]int64 {
 	room := map[string]int64{}
 	for name, m := range c.machines {
-		room[name] = m.Free
+		room[name], _ = m.free(class)
 	}
 	for _, v := range c.volumes {
 		for _, replica := range v.Spec.Replicas {
 			switch has := v.Status.Copies[replica.Machine]; {
 			case v.Spec.Destroy || replica.Phase != api.Wanted:
+			case class != "" && v.Spec.PoolClass != "" && v.Spec.PoolClass != class:
 			case has.Address == "":
 				room[replica.Machine] -= footprint(v.Spec.Size, replica.Witness)
 			case !replica.Witness:
@@ -94,11 +107,12 @@ func (c *cluster) room() map[string]int64 {
 	return room
 }
 
-// hosts returns the machines that accept new replicas, sorted by name. An empty pool name matches all pools.
-func (c *cluster) hosts(pool string) (hosts []*machine) {
+// hosts returns the machines that accept new replicas, sorted by name. An empty pool name or class matches all.
+func (c *cluster) hosts(pool, class string) (hosts []*machine) {
 	for _, name := range slices.Sorted(maps.Keys(c.machines)) {
 		m := c.machines[name]
-		if m.hasPool() && m.Problem == "" && !m.deleted && !m.evacuate && (pool == "" || m.Pool == pool) {
+		_, hasClass := m.free(class)
+		if m.hasPool() && m.Problem == "" && !m.deleted && !m.evacuate && hasClass && (pool == "" || m.Pool == pool) {
 			hosts = append(hosts, m)
 		}
 	}
@@ -115,12 +129,16 @@ func boolToInt(worse bool) int {
 // chooseMachine returns the best machine for one more replica of a volume, or "". It prefers the pod's machine,
 // then the zone with the fewest replicas, then machines that are not cordoned, then the emptiest pool.
 func (c *cluster) chooseMachine(spec *api.VolumeSpec, witness bool, preferred string, allowed func(string) bool) string {
-	room, zones, used := c.room(), map[string]int{}, map[string]bool{}
+	class := spec.PoolClass
+	if witness {
+		class = ""
+	}
+	room, zones, used := c.room(class), map[string]int{}, map[string]bool{}
 	for _, replica := range spec.Replicas {
 		used[replica.Machine] = true
 		zones[c.machine(replica.Machine).labels[spec.ZoneKey]] += boolToInt(replica.Phase == api.Wanted)
 	}
-	hosts := slices.DeleteFunc(c.hosts(spec.Pool), func(m *machine) bool {
+	hosts := slices.DeleteFunc(c.hosts(spec.Pool, class), func(m *machine) bool {
 		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name)) ||
 			(!witness && spec.BlockSize > 0 && m.BlockSize > spec.BlockSize)
 	})
@@ -146,7 +164,7 @@ func countWanted(replicas []api.Replica, witness bool) (n int) {
 // leastCopies returns the number of copies with which a new volume may begin. The volume may begin
 // without its witness, but without its third copy only if no third machine accepts replicas.
 func (c *cluster) leastCopies(class *api.Identity) int {
-	return min(class.Copies, max(2, len(c.hosts(class.Pool))))
+	return min(class.Copies, max(2, len(c.hosts(class.Pool, class.PoolClass))))
 }
 
 // place gives a new volume as many of its replicas as it can. It returns false if they are too few.
@@ -165,8 +183,8 @@ func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
 
 // capacity returns the size of the largest volume that can be placed.
 func (c *cluster) capacity(class api.Identity) int64 {
-	room, free := c.room(), []int64{}
-	for _, m := range c.hosts(class.Pool) {
+	room, free := c.room(class.PoolClass), []int64{}
+	for _, m := range c.hosts(class.Pool, class.PoolClass) {
 		free = append(free, room[m.name])
 	}
 	slices.SortFunc(free, func(x, y int64) int { return cmp.Compare(y, x) })

@@ -92,7 +92,7 @@ func originOf(r *csi.CreateVolumeRequest) string {
 // matchesRequest returns true if a volume that exists is what a request asks for.
 func matchesRequest(v *api.DstVolume, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) bool {
 	size := r.GetCapacityRange()
-	return v.Spec.Copies == spec.Copies && v.Spec.Shared == spec.Shared && v.Spec.Pool == spec.Pool &&
+	return v.Spec.Copies == spec.Copies && v.Spec.Shared == spec.Shared && v.Spec.Pool == spec.Pool && v.Spec.PoolClass == spec.PoolClass &&
 		v.Spec.Size >= size.GetRequiredBytes() && (size.GetLimitBytes() == 0 || v.Spec.Size <= size.GetLimitBytes()) &&
 		(v.Spec.Recovered || originOf(r) == cmp.Or(v.Spec.Source, &api.Source{}).Origin)
 }
@@ -229,8 +229,11 @@ func (c *cluster) blockSize(spec *api.VolumeSpec) int64 {
 
 // checkClass returns an error if a parameter names what no storage machine has. It is likely a typo.
 func (c *cluster) checkClass(class *api.Identity) error {
-	hosts := c.hosts("")
-	if len(hosts) > 0 && len(c.hosts(class.Pool)) == 0 {
+	hosts := c.hosts("", "")
+	if len(hosts) > 0 && len(c.hosts("", class.PoolClass)) == 0 {
+		return status.Errorf(codes.InvalidArgument, "no machine has a pool of the class %q. See 'dstctl pool list' there", class.PoolClass)
+	}
+	if len(hosts) > 0 && len(c.hosts(class.Pool, "")) == 0 {
 		return status.Errorf(codes.InvalidArgument, "the class asks for the pool %q, which no machine has. See 'kubectl get dstmachines'", class.Pool)
 	}
 	if len(hosts) > 0 && class.ZoneKey != core.LabelTopologyZone &&
@@ -245,6 +248,9 @@ func (c *cluster) checkClass(class *api.Identity) error {
 func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, preferred string) error {
 	if spec.MaxSize, spec.BlockSize = source.Spec.MaxSize, source.Spec.BlockSize; spec.Size > spec.MaxSize {
 		return status.Errorf(codes.OutOfRange, "a clone of this snapshot can't be larger than %s", quantity(spec.MaxSize))
+	}
+	if spec.PoolClass != source.Spec.PoolClass {
+		return status.Errorf(codes.InvalidArgument, "a clone shares the pools of its source. Use a StorageClass whose parameter class is %q", source.Spec.PoolClass)
 	}
 	holders := slices.DeleteFunc(slices.Clone(source.Status.Attempt.Holders), func(name string) bool {
 		return source.StateOn(name) != api.PartReady || !c.machine(name).hasPool()

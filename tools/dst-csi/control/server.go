@@ -137,6 +137,8 @@ func parseClass(parameters map[string]string) (api.Identity, error) {
 			}
 		case "pool":
 			class.Pool = value
+		case "class":
+			class.PoolClass = value
 		case "zoneKey":
 			if class.ZoneKey = value; len(validation.IsQualifiedName(value)) > 0 {
 				return class, status.Errorf(codes.InvalidArgument, "the parameter zoneKey is %q, which is not the name of a label", value)
@@ -147,7 +149,7 @@ func parseClass(parameters map[string]string) (api.Identity, error) {
 			class.Claim.Name = value
 		default:
 			if !strings.HasPrefix(key, "csi.storage.k8s.io/") {
-				return class, status.Errorf(codes.InvalidArgument, "there is no parameter %q. A class has copies, pool and zoneKey", key)
+				return class, status.Errorf(codes.InvalidArgument, "there is no parameter %q. A class has copies, class, pool and zoneKey", key)
 			}
 		}
 	}
@@ -280,7 +282,7 @@ func (s *server) setSize(ctx context.Context, name string, size int64) error {
 	if err != nil {
 		return err
 	}
-	room, more := state.room(), size-v.Spec.Size
+	room, more := state.room(v.Spec.PoolClass), size-v.Spec.Size
 	if i := slices.IndexFunc(v.Spec.Replicas, func(replica api.Replica) bool {
 		return !replica.Witness && replica.Phase == api.Wanted && room[replica.Machine] < more+more/512
 	}); i >= 0 {

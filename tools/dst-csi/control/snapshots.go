@@ -28,7 +28,8 @@ func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api
 			return nil, err
 		}
 		snapshot.Name = name
-		snapshot.Spec = api.SnapshotSpec{Volume: volume, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize, BlockSize: v.Spec.BlockSize, Clone: clone}
+		snapshot.Spec = api.SnapshotSpec{Volume: volume, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize, BlockSize: v.Spec.BlockSize,
+			PoolClass: v.Spec.PoolClass, Clone: clone}
 		if err := s.client.Create(ctx, snapshot); err != nil {
 			return nil, retryLater("can't make the DstSnapshot: %v", err)
 		}

@@ -75,13 +75,51 @@ type Pool struct {
 	Pool struct {
 		Thin, Listen, Fault string
 		Free                int64
+		ByClassOnly         bool  `json:"by_class_only"`
 		BlockSize           int64 `json:"block_size"`
 		CanFill             bool  `json:"can_fill"`
 		NeedsCheck          bool  `json:"needs_check"`
 		DataPercent         int   `json:"data_percent"`
 		MetadataPercent     int   `json:"metadata_percent"`
 	}
+	Pools []struct {
+		Class, Fault string
+		Free         int64
+	}
+	// Unreadable are those of several pools whose copies and snapshots are missing here.
+	Unreadable        []UnreadablePool
 	Copies, Snapshots []Copy
+}
+
+// UnreadablePool is a pool that has failed, on a machine with another one that works.
+type UnreadablePool struct {
+	Error     string
+	Hangs     bool
+	LastNames map[string]bool `json:"last_names"` // nil if it is unknown what the pool had
+}
+
+// Hides returns the unreadable pool that may have the copy with this name, or nil.
+func (p *Pool) Hides(name string) *UnreadablePool {
+	for i, pool := range p.Unreadable {
+		if (pool.LastNames == nil || pool.LastNames[name]) && Find(p.Copies, name) == nil {
+			return &p.Unreadable[i]
+		}
+	}
+	return nil
+}
+
+// FreeByClass returns, for each class, the bytes of the largest copy that one of its pools can take.
+func (p *Pool) FreeByClass() (free map[string]int64) {
+	for _, pool := range p.Pools {
+		if pool.Class == "" || pool.Fault != "" {
+			continue
+		}
+		if free == nil {
+			free = map[string]int64{}
+		}
+		free[pool.Class] = max(free[pool.Class], pool.Free)
+	}
+	return free
 }
 
 // AddressOf returns the address at which other machines reach a copy.

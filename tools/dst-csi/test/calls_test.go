@@ -47,6 +47,7 @@ type claim struct {
 	size   int64  // default 64 MiB
 	fs     string // "block", "shared", or a file system; default ext4
 	copies int    // default 2
+	class  string // of its pools
 	near   string // the machine of its pod; default n1
 	source *csi.VolumeContentSource
 	id     string
@@ -72,6 +73,9 @@ func (c *claim) create() error {
 		Parameters: map[string]string{"csi.storage.k8s.io/pvc/namespace": "default", "csi.storage.k8s.io/pvc/name": c.name},
 		AccessibilityRequirements: &csi.TopologyRequirement{
 			Preferred: []*csi.Topology{{Segments: map[string]string{api.MachineKey: max(c.near, "n1")}}}}}
+	if c.class != "" {
+		r.Parameters["class"] = c.class
+	}
 	if c.copies > 0 {
 		r.Parameters["copies"] = fmt.Sprint(c.copies)
 	}

@@ -60,12 +60,31 @@ func TestSanityBlock(t *testing.T)      { begin(t).sanity("block") }
 
 func TestBadClasses(t *testing.T) {
 	e := begin(t)
-	for key, value := range map[string]string{"copies": "4", "pool": "nope", "zoneKey": "example.org/rack", "replicas": "2"} {
+	for key, value := range map[string]string{"copies": "4", "pool": "nope", "class": "nope", "zoneKey": "example.org/rack", "replicas": "2"} {
 		_, err := control().CreateVolume(ctx, &csi.CreateVolumeRequest{Name: "a", Parameters: map[string]string{key: value},
 			VolumeCapabilities: []*csi.VolumeCapability{new(claim).capability()}})
 		e.refused(err, codes.InvalidArgument, key)
 	}
 	e.hasSize(e.use(e.provision(claim{name: "small", fs: "xfs"}), "n1"), 280*mib)
+}
+
+func TestClassChoosesPools(t *testing.T) {
+	e := begin(t)
+	e.sh(`for m in n2 n3; do on $m dstctl pool create "$(loop_disk $m-hdd 512M)" --class hdd; done`)
+	e.until(90*time.Second, "the class has its room", func() bool {
+		reply, err := control().GetCapacity(ctx, &csi.GetCapacityRequest{Parameters: map[string]string{"class": "hdd"}})
+		size := reply.GetMaximumVolumeSize().GetValue()
+		return err == nil && size > 300*mib && size < 512*mib
+	})
+	large := claim{name: "large", class: "hdd", size: 600 * mib}
+	e.refused(large.create(), codes.ResourceExhausted, "The largest volume that fits")
+	e.shows(e.provision(claim{name: "slow", class: "hdd", fs: "block"}), "healthy", 20*time.Second)
+	e.shows(e.provision(claim{name: "fast", near: "n2", fs: "block"}), "healthy", 20*time.Second)
+	e.sh(`for m in n2 n3; do on $m dstctl pool show --json |
+		jq -e '[.copies[] | select(.in_pool | contains("_hdd")) | .claim] - ["fast"] == ["slow"]' || exit; done`)
+	e.sh(`on n2 dstctl pool show --json | jq -e '.copies[] | select(.claim == "fast") | .in_pool == "dst_n2/pool"'`)
+	e.clear()
+	e.sh(`for m in n2 n3; do on $m dstctl pool remove --pool hdd; done`)
 }
 
 func TestCapacityIsWhatFits(t *testing.T) {

@@ -70,6 +70,24 @@ spec:
                 description: BlockSize is the sector size of the pool, in bytes.
                 format: int64
                 type: integer
+              classes:
+                description: Classes are the classes that the machine's pools have.
+                items:
+                  description: PoolClass describes the pools of one class on a machine.
+                  properties:
+                    free:
+                      description: Free is the most space that one of these pools
+                        can still reserve, in bytes.
+                      format: int64
+                      type: integer
+                    name:
+                      description: Name is that of "dstctl pool create --class".
+                      type: string
+                  required:
+                  - free
+                  - name
+                  type: object
+                type: array
               free:
                 description: Free is the space that the pool can still reserve for
                   new copies, in bytes.
@@ -152,6 +170,10 @@ spec:
                             clone inherits it.
                           format: int64
                           type: integer
+                        poolClass:
+                          description: PoolClass is the class of the volume's pools.
+                            A clone needs the same one.
+                          type: string
                         recovered:
                           description: Recovered says that "dst-csi recover" made
                             the object from the disks. The snapshot is never taken
@@ -223,6 +245,11 @@ spec:
                         pool:
                           description: Pool is the name of the thin pools that may
                             have its replicas; empty for any.
+                          type: string
+                        poolClass:
+                          description: PoolClass is the class of the pools that may
+                            have its data; empty for the class of each machine's first
+                            pool.
                           type: string
                         request:
                           description: Request is the name that CreateVolume was given,

@@ -69,6 +69,10 @@ spec:
                   it.
                 format: int64
                 type: integer
+              poolClass:
+                description: PoolClass is the class of the volume's pools. A clone
+                  needs the same one.
+                type: string
               recovered:
                 description: Recovered says that "dst-csi recover" made the object
                   from the disks. The snapshot is never taken again.

@@ -109,6 +109,10 @@ spec:
                 description: Pool is the name of the thin pools that may have its
                   replicas; empty for any.
                 type: string
+              poolClass:
+                description: PoolClass is the class of the pools that may have its
+                  data; empty for the class of each machine's first pool.
+                type: string
               recovered:
                 description: Recovered says that "dst-csi recover" made the object
                   from the disks, which may have data.
