@@ -171,7 +171,7 @@ def no_ssh(operator, volume):
 def spoil_disks(machine, fault):
     say(f"the disks of {machine} get '{fault}' (1: reads, 2: writes, 3: both)")
     machine.bad_disk = not fault.endswith("0")
-    for disk in machine.disks:
+    for disk in machine.disks + machine.hdd:
         disk.tell(fault)
 
 

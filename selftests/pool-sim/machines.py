@@ -44,6 +44,7 @@ class Machine:
         self.port, self.group = f"to-{name}", f"dst_{name}"
         self.address = f"10.0.{number}.1"
         self.system_disk, self.disks = Disk(4), [Disk(POOL_MIB)]
+        self.hdd = []   # the disk of a second pool
         self.namespaces = self.sshd = self.service = None
         self.plugged = self.bad_disk = False
         run("mke2fs", "-q", "-t", "ext4", "-E", "lazy_journal_init", self.system_disk.path)
@@ -94,7 +95,7 @@ class Machine:
         demand(not self.type(command).status, f"nothing hinders '{command}', but it fails")
 
     def lvs(self):
-        return logical_volumes(self.disks)
+        return logical_volumes(self.disks) | (logical_volumes(self.hdd) if self.hdd else {})
 
     def device_of(self, lv):
         return next((path for name, path in mapped_devices(self.group).items()
@@ -106,7 +107,12 @@ class Machine:
     def configure_lvm(self):
         with self.inside():
             write_file("/etc/lvm/lvm.conf",
-                       LVM_CONF % "".join(f'"a|^{disk.path}$|", ' for disk in self.disks))
+                       LVM_CONF % "".join(f'"a|^{disk.path}$|", ' for disk in self.disks + self.hdd))
+
+    def create_second_pool(self):
+        self.hdd = [Disk(POOL_MIB)]
+        self.configure_lvm()
+        self.must(f"pool create {self.hdd[0].path} --class hdd")
 
     def attach_disk(self, mib):
         self.disks.append(Disk(mib))
@@ -140,7 +146,7 @@ class Machine:
 
     def boot(self):
         say(f"{self} boots")
-        for disk in self.system_disk, *self.disks:
+        for disk in self.system_disk, *self.disks, *self.hdd:
             disk.tell("on")
         self.start_system()
         # As dst.service does.
@@ -159,7 +165,7 @@ class Machine:
     def stop_hardware(self, percent):
         self.plug(False)
         self.signal_all(signal.SIGKILL)
-        for disk in self.disks:
+        for disk in self.disks + self.hdd:
             disk.tell(f"off {percent}")
         with self.inside():
             folder = os.open("/etc/dst", os.O_RDONLY)

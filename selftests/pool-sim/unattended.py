@@ -4,12 +4,14 @@ import time
 from random import Random
 
 import oracle
+from disks import logical_volumes
 from faults import spoil_disks, unplug
 from machines import Machine, cut_power, machines, set_up
 from model import Volume, all_lvs, device_in, resized, volumes
 from system import Process, demand, say, write_file
 
 SEEDS = range(500000, 600000)
+TWO_POOLS = range(550000, 600000)
 NAMES = "alpha", "beta", "gamma", "delta", "epsilon", "omega"
 DELAY = 180             # seconds, after which a lost node is rebuilt
 OVERDUE = DELAY + 200   # by then, each timer has seen that
@@ -22,9 +24,11 @@ KINDS = {
 
 class Cluster:
     """
-    kinds:     for each volume, its key in KINDS
+    kinds:     for each volume, its key in KINDS, or "slow" for the one with a class
     services:  the machines that have the services of the volume "served"
     lost:      the machines that will not return, or whose disks have died
+    dead_lvs:  the machine and the uuid of each copy in a second pool that has died
+    half_moved: a change of the class was interrupted
     snapshots: the machine and the LV of each
     """
 
@@ -33,12 +37,15 @@ class Cluster:
         self.kinds: dict[Volume, str] = {}
         self.services: list[Machine] = []
         self.lost: list[Machine] = []
+        self.half_moved = False
+        self.dead_lvs: set[tuple[Machine, str]] = set()
         self.timers: dict[Machine, Process] = {}
         self.told: dict[Machine, int] = {}
         self.snapshots: set[tuple[Machine, str]] = set()
 
-    def working(self) -> list[Machine]:
-        return [m for m in machines if m.plugged and not m.bad_disk]
+    def working(self, volume: Volume | None = None) -> list[Machine]:
+        return [m for m in machines if m.plugged and not m.bad_disk and
+                not (volume and (m, volume.uuid) in self.dead_lvs)]
 
     def anywhere(self, command: str) -> None:
         self.dice.choice(self.working()).must(command)
@@ -61,7 +68,7 @@ class Cluster:
 
     def create(self, kind: str) -> None:
         volume = Volume(kind, {}, resized([], 8), failover=kind != "plain")
-        options = KINDS[kind]
+        options = KINDS.get(kind, "--class hdd")
         if kind == "sites":
             first, second = self.dice.sample(machines[:-1], 2)
             options, volume.failover = f"--on {first},{second} --async-on {machines[-1]}", False
@@ -81,11 +88,15 @@ class Cluster:
                 write_file("/etc/dst/services/served", "srv.mount\n")
                 os.sync()
 
-    def set_up(self) -> None:
+    def set_up(self, two_pools: bool) -> None:
         set_up(NAMES)
+        for machine in machines if two_pools else []:
+            machine.create_second_pool()
         machines[0].must(f"machine add {' '.join(NAMES[1:])}")
         self.anywhere(f"cluster set --heal-after {DELAY}")
         kinds = ["pair", *self.dice.sample(list(KINDS)[1:], 3)]
+        if two_pools:
+            kinds[-1] = "slow"
         # The second site is known as such from its first asynchronous copy on.
         for kind in sorted(kinds, key=lambda kind: kind != "sites"):
             self.create(kind)
@@ -117,7 +128,7 @@ class Cluster:
 
     def may_be_down(self, volume: Volume) -> bool:
         """Healing starts no volume, and a volume that does not heal may lose too much."""
-        away = [m for m in volume.roles if m not in self.working()]
+        away = [m for m in volume.roles if m not in self.working(volume)]
         return bool(away) and (not volume.failover or len(away) > 1 or
                                (self.kinds[volume] == "served" and
                                 not set(self.services) & set(volume.roles) - set(away)))
@@ -130,11 +141,11 @@ class Cluster:
         if sorted(places.values()) != sorted(volume.roles.values()):
             return f"{volume} has the nodes {places}, and had {volume.roles}"
         for machine, node in nodes.items():
-            if machine in self.working() and node["state"] not in ("in-sync", "write-behind"):
+            if machine in self.working(volume) and node["state"] not in ("in-sync", "write-behind"):
                 return f"the node of {volume} on {machine} is {node['state']}"
-            if machine not in self.working() and not self.must_stay(volume, machine):
+            if machine not in self.working(volume) and not self.must_stay(volume, machine):
                 return f"{volume} still has its node on {machine}"
-        for machine in self.working():
+        for machine in self.working(volume):
             copy = volume.copy_on(machine)
             if (copy and copy["state"]) != ("ready" if machine in nodes else None):
                 return f"{machine} has the copy {copy}, and {volume} the nodes {places}"
@@ -159,7 +170,10 @@ class Cluster:
         volume.roles = places
         blocks = oracle.check_data(device_in(volume.status), volume.data, volume)
         volume.data = [{text} for text in blocks]
-        for machine in set(volume.holders("data")) & set(self.working()):
+        for machine in set(volume.holders("data")) & set(self.working(volume)):
+            if volume.copy_on(machine).get("pool_class") == "hdd" and not self.half_moved:
+                demand(volume.copy_on(machine)["lv"] in logical_volumes(machine.hdd),
+                       f"the copy of {volume} on {machine} is not in the pool of its class")
             if self.kinds[volume] != "parity":
                 oracle.check_copy(volume, machine, blocks, volume.status["data_offset"])
         demand(volume.write(self.dice), f"{volume} takes no write")
@@ -274,15 +288,40 @@ def power_cut_in_rebuild(cluster: Cluster) -> None:
     cluster.boot(victim)
 
 
+def second_pool_dies(cluster: Cluster) -> None:
+    """The other pool of that machine must go on."""
+    slow = next(each for each in volumes if cluster.kinds[each] == "slow")
+    victim = cluster.dice.choice([m for m in slow.holders("data") if m in cluster.working(slow)])
+    say(f"the second pool of {victim} dies")
+    cluster.dead_lvs |= {(victim, lv["uuid"]) for lv in logical_volumes(victim.hdd).values()}
+    victim.hdd[0].tell("fail 3")
+    cluster.lost.append(victim)
+    cluster.pause(45)
+
+
+def power_cut_in_change_of_class(cluster: Cluster) -> None:
+    slow = next(each for each in volumes if cluster.kinds[each] == "slow")
+    victim = cluster.dice.choice([m for m in slow.holders("data") if m in cluster.working(slow)])
+    command = victim.start("dstctl", "volume", "set", str(slow), "--class", "none")
+    time.sleep(cluster.dice.uniform(0.5, 6))
+    say(f"meanwhile: {command.output}")
+    cluster.half_moved = True
+    cut_power([victim], cluster.dice.choice((0, 100)))
+    cluster.pause(cluster.dice.choice((5, 40)))
+    cluster.boot(victim)
+
+
+POOL_FAULTS = (second_pool_dies, power_cut_in_change_of_class) * 3
 FAULTS = (dies, dies, disk_dies, disk_dies, returns_soon, returns_late, maintenance, outage,
           returns_in_rebuild, power_cut_in_rebuild, power_cut_in_rebuild)
 
 
 def play(seed: int, rounds: int) -> None:
     dice = Random(seed)
-    cluster, faults = Cluster(dice), dice.choices(FAULTS, k=rounds)
+    two_pools = seed in TWO_POOLS
+    cluster, faults = Cluster(dice), dice.choices(FAULTS + POOL_FAULTS * two_pools, k=rounds)
     say(f"seed {seed}: nobody repairs {', '.join(each.__name__ for each in faults)}")
-    cluster.set_up()
+    cluster.set_up(two_pools)
     for number, fault in enumerate(faults):
         # After a third loss, healing would rightly wait.
         if len(cluster.lost) == 2:
