@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
-# A machine has 20 and then 200 volumes in its pool. Another one has 102 and then 1020 on whole disks. A figure is the cost of a
+# A machine has 20 and then 200 volumes in its pool. Another one has 64 and then 640 on whole disks. A figure is the cost of a
 # command with many volumes, in % of that with a tenth of them. Computing takes no virtual time, so the cost is in cycles of the
 # host's CPU, which must be idle. It is the least of three runs, except for the boot, which is `config restore`.
 # systems: dst
@@ -29,7 +29,7 @@ costs() {
 # forget KIND VERB DSTCTL...: takes all volumes or exports out of the module, as a reboot does
 forget() {
 	local name
-	for name in $("${@:3}" "$1" list --json | jq -r '.[].name'); do "${@:3}" "$1" "$2" "$name" --force &> /dev/null; done
+	for name in $("${@:3}" "$1" list --json | jq -r '.[].name'); do "${@:3}" "$1" "$2" "$name" --force &> /dev/null; sleep 0.01; done
 }
 
 machine 1
@@ -48,7 +48,7 @@ forget export remove on 1
 inside 1 vgchange -qq -an
 
 n=0
-for count in 102 1020; do
+for count in 64 640; do
 	for (( ; n < count; n++)); do
 		truncate -s 4M "/x/disks/d$n"
 		dstctl volume create "v$n" "$(losetup -f --show "/x/disks/d$n")" --policy mirror > /dev/null
