@@ -70,7 +70,7 @@ int update_pool_exports(const struct context *ctx, const struct pool *pool);
 int provide_pool_keys(const struct context *ctx, const struct pool *pool);
 
 /* pool_boot.c */
-int restore_pools(json_t *config);
+int restore_pool(const char *path, json_t *config);
 int export_pool(const struct context *ctx, struct pool *pool);
 
 /* shares.c */

@@ -192,12 +192,14 @@ const char *pool_check_config(const struct pool *pool);
 bool pool_load(struct pool *pool, const char *path);
 const char *replace_json(const char *path, const json_t *json);
 
-/* pools.c */
+/* paths.c */
 const char *pool_file_name(const json_t *config, const char *suffix);
 json_t *pool_paths(void);
 const char *machine_pool_id(const json_t *first);
 const char *pool_lock_name(const struct pool *pool, const char *name);
 json_t *last_names(const json_t *config);
+
+/* pools.c */
 void pools_load(struct pools *pools);
 struct pool *pool_with(struct pools *pools, const char *word);
 struct pool *any_pool(struct pools *pools);

@@ -428,6 +428,17 @@ static json_t *read_config(struct plan *plan)
 			 "exports", "volumes");
 }
 
+static int restore_pools(json_t *config)
+{
+	const json_t *paths = kept(pool_paths());
+	int status = end_interrupted_move(NULL, true);
+	size_t i;
+
+	for (i = 0; word_at(paths, i); i++)
+		status |= restore_pool(word_at(paths, i), config);
+	return end_interrupted_move(NULL, false) || status;
+}
+
 /*
  * Volumes must not wait for ssh, so pending notes are applied after they have started. If a note
  * had work to do, this returns -EAGAIN without a report: a volume that has failed to start may be

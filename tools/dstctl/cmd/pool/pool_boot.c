@@ -119,7 +119,8 @@ static int prepare_metadata(const struct pool *pool)
 	return status;
 }
 
-static int restore_pool(const char *path, json_t *config)
+/* Activates a pool, and adds its exports and volumes to @config. */
+int restore_pool(const char *path, json_t *config)
 {
 	struct pool pool;
 	const json_t *copy;
@@ -143,18 +144,6 @@ static int restore_pool(const char *path, json_t *config)
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;
-}
-
-/* Activates each pool, and adds its exports and volumes to @config. */
-int restore_pools(json_t *config)
-{
-	const json_t *paths = kept(pool_paths());
-	int status = end_interrupted_move(NULL, true);
-	size_t i;
-
-	for (i = 0; word_at(paths, i); i++)
-		status |= restore_pool(word_at(paths, i), config);
-	return end_interrupted_move(NULL, false) || status;
 }
 
 static int has_other_listener(const struct dst_export_info *info, void *listen)
