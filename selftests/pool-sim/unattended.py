@@ -11,6 +11,7 @@ from model import Volume, all_lvs, device_in, resized, volumes
 from system import Process, demand, say, write_file
 
 SEEDS = range(500000, 600000)
+SITE_DIES = range(549000, 550000)
 TWO_POOLS = range(550000, 600000)
 NAMES = "alpha", "beta", "gamma", "delta", "epsilon", "omega"
 DELAY = 180             # seconds, after which a lost node is rebuilt
@@ -88,7 +89,8 @@ class Cluster:
                 write_file("/etc/dst/services/served", "srv.mount\n")
                 os.sync()
 
-    def set_up(self, two_pools: bool) -> None:
+    def set_up(self, seed: int) -> None:
+        two_pools = seed in TWO_POOLS
         set_up(NAMES)
         for machine in machines if two_pools else []:
             machine.create_second_pool()
@@ -97,6 +99,8 @@ class Cluster:
         kinds = ["pair", *self.dice.sample(list(KINDS)[1:], 3)]
         if two_pools:
             kinds[-1] = "slow"
+        if seed in SITE_DIES and "sites" not in kinds:
+            kinds[-1] = "sites"
         # The second site is known as such from its first asynchronous copy on.
         for kind in sorted(kinds, key=lambda kind: kind != "sites"):
             self.create(kind)
@@ -288,6 +292,12 @@ def power_cut_in_rebuild(cluster: Cluster) -> None:
     cluster.boot(victim)
 
 
+def second_site_dies(cluster: Cluster) -> None:
+    cut_power([machines[-1]], 100)
+    cluster.lost.append(machines[-1])
+    cluster.nothing_moves(OVERDUE, "only the second site is away")
+
+
 def second_pool_dies(cluster: Cluster) -> None:
     """The other pool of that machine must go on."""
     slow = next(each for each in volumes if cluster.kinds[each] == "slow")
@@ -320,8 +330,10 @@ def play(seed: int, rounds: int) -> None:
     dice = Random(seed)
     two_pools = seed in TWO_POOLS
     cluster, faults = Cluster(dice), dice.choices(FAULTS + POOL_FAULTS * two_pools, k=rounds)
+    if seed in SITE_DIES:
+        faults[0] = second_site_dies
     say(f"seed {seed}: nobody repairs {', '.join(each.__name__ for each in faults)}")
-    cluster.set_up(two_pools)
+    cluster.set_up(seed)
     for number, fault in enumerate(faults):
         # After a third loss, healing would rightly wait.
         if len(cluster.lost) == 2:
