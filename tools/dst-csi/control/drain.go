@@ -90,7 +90,7 @@ func (c *Controller) guardDrains(ctx context.Context, state *cluster) (err error
 // guard creates or updates the budget and the guard pod of a machine. claims are those that need the machine.
 func (c *Controller) guard(ctx context.Context, m *machine, claims []string) error {
 	key := client.ObjectKey{Namespace: c.Namespace, Name: "guard-" + m.name}
-	least := intstr.FromInt(boolToInt(!m.cordoned || len(claims) > 0))
+	least := intstr.FromInt32(int32(boolToInt(!m.cordoned || len(claims) > 0)))
 	slices.Sort(claims)
 	text := strings.Join(claims[:min(len(claims), 10)], ", ")
 	budget, pod := new(policy.PodDisruptionBudget), new(core.Pod)
@@ -129,7 +129,7 @@ func (c *Controller) makeGuard(ctx context.Context, key client.ObjectKey, machin
 	meta := metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, Labels: labels, OwnerReferences: []metav1.OwnerReference{
 		{APIVersion: "apps/v1", Kind: "Deployment", Name: owner.Name, UID: owner.UID, Controller: new(true)}}}
 	budget := &policy.PodDisruptionBudget{ObjectMeta: meta, Spec: policy.PodDisruptionBudgetSpec{
-		MinAvailable: new(intstr.FromInt(1)), Selector: &metav1.LabelSelector{MatchLabels: labels}}}
+		MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: labels}}}
 	pod := &core.Pod{ObjectMeta: meta, Spec: core.PodSpec{
 		NodeName: machine, Tolerations: []core.Toleration{{Operator: core.TolerationOpExists}},
 		AutomountServiceAccountToken: new(false), TerminationGracePeriodSeconds: new(int64(1)),

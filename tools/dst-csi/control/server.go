@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -140,7 +140,7 @@ func parseClass(parameters map[string]string) (api.Identity, error) {
 		case "class":
 			class.PoolClass = value
 		case "zoneKey":
-			if class.ZoneKey = value; len(validation.IsQualifiedName(value)) > 0 {
+			if class.ZoneKey = value; len(content.IsLabelKey(value)) > 0 {
 				return class, status.Errorf(codes.InvalidArgument, "the parameter zoneKey is %q, which is not the name of a label", value)
 			}
 		case "csi.storage.k8s.io/pvc/namespace":
