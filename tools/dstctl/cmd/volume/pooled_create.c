@@ -328,6 +328,19 @@ static int take_first_snapshots(struct creation *c)
 	return 0;
 }
 
+/* A new asynchronous copy reconnects once, in write-behind mode. No snapshot works meanwhile. */
+static bool has_unsettled_copy(const json_t *volume)
+{
+	const json_t *node;
+	size_t i;
+
+	for_each_node(volume, i, node)
+		if (json_is(volume, "policy", "sites") && json_number(node, "zone") &&
+		    !json_is(node, "state", "write-behind"))
+			return true;
+	return false;
+}
+
 /* Prints the result of a create or a clone. The volume must have no data if it is to be @empty. */
 int report_created(struct pooled *vol, json_t *standbys, bool empty)
 {
@@ -340,7 +353,8 @@ int report_created(struct pooled *vol, json_t *standbys, bool empty)
 		if (machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name)))
 			return EXIT_REFUSED;
 		volume = json_object_get(vol->primary->result, "volume");
-		if (!nr || !*json_text(volume, "no_failover") || now_ms() > end)
+		if (((!nr || !*json_text(volume, "no_failover")) && !has_unsettled_copy(volume)) ||
+		    now_ms() > end)
 			break;
 	}
 	/* A repeated create must fail if the volume has data: a script would run mkfs next. */
