@@ -169,6 +169,7 @@ static int see_range(const struct dst_range_info *info, void *arg)
 	(void)arg;
 	for_each_cell(cell)
 		if (info->kind == DST_RANGE_KIND_LOST && !cell->was_damaged &&
+		    !fates[cell->extent].may_be_mixed &&
 		    (cell_offset(cell) >> SECTOR_SHIFT) - info->sector < info->nr_sectors)
 			finding("%s is listed as lost, and has never had damage", cell_name(cell));
 	return 0;
