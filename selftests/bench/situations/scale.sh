@@ -3,6 +3,7 @@
 # A machine has 20 and then 200 volumes in its pool. Another one has 64 and then 640 on whole disks. A figure is the cost of a
 # command with many volumes, in % of that with a tenth of them. Computing takes no virtual time, so the cost is in cycles of the
 # host's CPU, which must be idle. It is the least of three runs, except for the boot, which is `config restore`.
+# The boot on whole disks has no figure: with 640 volumes it computes for more than 40 s, and the watch ends such a kernel.
 # systems: dst
 # shellcheck source=selftests/bench/guest/pools.sh
 . /x/bench/guest/pools.sh
@@ -55,6 +56,4 @@ for count in 64 640; do
 		sleep 0.01    # these disks take no time, and a clock that stands still ends the kernel
 	done
 	costs "whole disks" dstctl
-	forget volume stop dstctl
-	cost "whole disks: boot" 1 dstctl config restore
 done
