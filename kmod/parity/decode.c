@@ -168,11 +168,11 @@ void dstb_row_sum(const struct dstb_rows *s, const struct dstb_row *row, unsigne
 			      dstb_row_data(s, row, shard));
 }
 
-/* Rebuilds the shards that may be newer, if enough others are verified. Notes those that change. */
+/* If k shards are verified, rebuilds those that no sum vouches for. Notes those that change. */
 void dstb_row_settle(struct dstb_rows *s, struct dstb_row *row)
 {
 	struct dstb_codeword word = dstb_row_word(s, row);
-	unsigned long unsure = row->unsure & row->valid;
+	unsigned long unsure = (row->unsure | row->unsummed) & ~row->verified & row->valid;
 	u32 before[DST_DISK_MAX_SHARDS], shard;
 
 	if (!unsure || hweight16(row->verified & row->valid) < word.geo->data)

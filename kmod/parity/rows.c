@@ -37,6 +37,8 @@ static void note_worth(struct dstb_rows *s, struct dstb_row *row, const struct d
 		worth = DSTB_SHARD_NEWER;
 	if (worth == DSTB_SHARD_RIGHT)
 		row->verified |= BIT(leg->shard);
+	if (worth == DSTB_SHARD_UNSUMMED)
+		row->unsummed |= BIT(leg->shard);
 	if (worth == DSTB_SHARD_NEWER) {
 		row->unsure |= BIT(leg->shard);
 		row->agreement = DSTB_SHARDS_COMPARED;

@@ -31,6 +31,7 @@ enum dstb_agreement {
  * @covered:	get all their data from requests
  * @held:	have a holder in service that has the row
  * @verified:	match their sums
+ * @unsummed:	have no sum
  * @unsure:	fail their sums, but may be newer
  * @send:	get a leg in this round
  * @done:	were read, or written
@@ -50,6 +51,7 @@ struct dstb_row {
 	u16 covered;
 	u16 held;
 	u16 verified;
+	u16 unsummed;
 	u16 unsure;
 	u32 send;
 	u32 done;

@@ -272,3 +272,16 @@ tiny_cache() {
 	scattered read
 	protected $((1 << 18)) $(((1 << 18) + 999 * 1024))
 }
+
+@test "a scrub rebuilds a damaged shard without a sum from the verified ones" {
+	made 2+1
+	cold
+	leg=$(dst map v 2400 --json | jq .shard)
+	table 300 "$leg"
+	harm_place hole
+	harm 300 "$leg"
+	cold
+	scrubbed
+	right 300
+	has_block 300 "$leg"
+}

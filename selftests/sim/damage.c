@@ -540,8 +540,6 @@ bool damage_under_load(u64 seed, unsigned int round)
 			damage_hot_block(&random, offset, disk, harm);
 	}
 	pass_time(2);
-	if (parity.data && !(volume.status.in_sync & BIT(disk)))
-		oracle_lose_sums();
 	volume.hurries = false;
 	return true;
 }

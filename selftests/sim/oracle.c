@@ -164,11 +164,6 @@ static void accept_loss(const char *why)
 	volume.errors = true;
 }
 
-void oracle_lose_sums(void)
-{
-	accept_loss("a damaged shard has left service before its sum was stored: W1");
-}
-
 void oracle_disturb(void)
 {
 	set.sure = 0;

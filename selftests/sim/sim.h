@@ -564,7 +564,6 @@ enum { ROT_SUPER_0 = 1, ROT_SUPER_1 = 2, ROT_BITMAP = 4 };
 
 /* Events report what the state of links, machines and disks does not show. */
 void oracle_disturb(void); /* any node may be lost for a moment */
-void oracle_lose_sums(void); /* of shards that have damage */
 void oracle_ruin(unsigned int disk);
 void oracle_save(void); /* all disks have got a snapshot */
 void oracle_roll_back(unsigned int disk);
