@@ -123,7 +123,8 @@ killed() {
 		((--left == 0)) || continue
 		kill -KILL "$(< "$BATS_TEST_TMPDIR/victim")"
 		echo "killed after $line"
-	done < <(inside a strace -s 60 -e trace=write -e inject=write:delay_enter=1ms \
-		sh -c "echo \$\$ > $BATS_TEST_TMPDIR/victim; exec dstctl ${*:2}" 2>&1)
+	done < <(inside a sh -c "echo \$\$ > $BATS_TEST_TMPDIR/victim
+		exec strace -D -f -b execve -s 60 -e trace=write -e inject=write:delay_enter=1ms dstctl ${*:2}" 2>&1)
+	((left <= 0))
 	((left <= 0))
 }

@@ -21,6 +21,7 @@ static unsigned int seed;
 static const char *class;	/* of the volumes in this cluster */
 /* How often the interesting cases came up. A generator that never reaches them tests nothing. */
 static unsigned int placed, refused, healed, waits[WAIT_LAST_COPY + 1], steps[STEP_FORGET + 1];
+static unsigned int orders[STEP_FORGET + 1];
 
 static void must(bool holds, const char *claim, int line)
 {
@@ -406,6 +407,73 @@ static void check_steps(void)
 		MUST(step == STEP_DROP);
 }
 
+/* No setting holds an order back. It removes only a witness, or a new node that is lost. */
+static void check_orders(void)
+{
+	struct volume_view *v = volumes;
+	const struct node_view *old = &v->nodes[1], *new = &v->nodes[3];
+	struct move_view *move = &v->move;
+	enum move_step step;
+	enum wait wait;
+
+	equal_machines(5);
+	view.heals = !one_in(4);
+	random_volume(v, 3 + !one_in(4));
+	v->nodes[1].role = one_in(2) ? ROLE_WITNESS : old->role;
+	v->nodes[3].role = one_in(2) ? old->role : new->role;
+	*move = (struct move_view){
+		.phase = v->nr > 3 ? MOVE_BEGUN : 1 + below(2), .cause = CAUSE_ORDER, .to = 3,
+		.node = one_in(4) ? NO_INDEX : 1, .successor = v->nr > 3 ? 3 : NO_INDEX,
+		.has_slot = true,
+	};
+	step = next_step(&view, v, &wait);
+	orders[step]++;
+	MUST((step == STEP_WAIT) == (wait != WAIT_NONE));
+	MUST((step == STEP_ADD) == (move->phase == MOVE_PLANNED && move->node == 1));
+	if (step == STEP_REMOVE)
+		MUST(move->node == 1 && old->role == ROLE_WITNESS && new->role == ROLE_WITNESS &&
+		     v->activity != VOLUME_DOWN);
+	if (step == STEP_REMOVE || step == STEP_FINISH)
+		MUST(new->condition == NODE_WORKS && !v->moving && !old->leaving);
+	if (step == STEP_DROP)
+		MUST(move->node == 1 && is_due(new) && !new->irreplaceable && view.heals &&
+		     v->heals && !v->activity);
+	if (v->nr > 3 && is_due(new) && !new->irreplaceable && !new->leaving && view.heals &&
+	    v->heals && !v->activity)
+		MUST(step == STEP_DROP || step == STEP_FORGET);
+}
+
+/* A node leaves for a machine that has room, and that the operator has named or DST would take. */
+static void check_evacuation(void)
+{
+	static struct cluster_view before;
+	struct volume_view *v = volumes;
+	bool named[MAX_MACHINES], has_names = one_in(2), fits;
+	int node = below(3), fitting = 0, i;
+	struct machine_view *m;
+	struct decision d;
+
+	random_machines();
+	random_volume(v, 3);
+	for (i = 0; i < view.nr; i++)
+		named[i] = i != node && one_in(2);
+	before = view;
+	begin_evacuation(&view, has_names ? named : NULL);
+	d = plan_evacuation(&view, v, node, GIB);
+	for (i = 0, m = before.machines; i < view.nr; i++, m++) {
+		m->evacuated = false;
+		fits = has_names ? named[i] && m->state == MACHINE_WELL &&
+				   has_room(m, GIB, d.wish.witness) :
+				   takes_nodes(m, GIB, d.wish.witness);
+		fits &= i >= v->nr && !(v->marks[i] & MARK_TAKEN) &&
+			(d.wish.witness || m->pools->block_size <= v->block_size);
+		MUST(fits || d.to != i);
+		MUST(!fits || view.machines[i].evacuated || !view.machines[d.to].evacuated);
+		fitting += fits;
+	}
+	MUST(!d.wait == (fitting > 0));
+}
+
 static void check_votes(void)
 {
 	int holders, may_fail, voters;
@@ -431,6 +499,8 @@ int main(int argc, char **argv)
 		for (i = 0; i < 5; i++) {
 			check_healing();
 			check_steps();
+			check_orders();
+			check_evacuation();
 		}
 		if (seed % 20 == 0) {
 			check_evenness();
@@ -443,7 +513,7 @@ int main(int argc, char **argv)
 	for (i = 0; i <= WAIT_LAST_COPY; i++)
 		MUST(waits[i]);
 	for (i = 0; i <= STEP_FORGET; i++)
-		MUST(steps[i]);
+		MUST(steps[i] && (orders[i] || i == STEP_REDIRECT));
 	printf("cluster rules: %u clusters\n", SEEDS);
 	return 0;
 }

@@ -36,17 +36,18 @@ const char *last_error(void)
 void print_error(const char *code, const char *text)
 {
 	json_t *json = json_pack("{s:o, s:s}", "error", clean_string(text, ""), "code", code);
+	char *line = json_errors ? json_dumps(json, JSON_COMPACT) : NULL;
 
 	if (strcmp(code, "warning"))
 		snprintf(last, sizeof(last), "%s", text);
 	fflush(stdout);
-	if (json_errors && json && !muted) {
-		json_dumpf(json, stderr, JSON_COMPACT);
-		fputc('\n', stderr);
-	} else if (!muted) {
+	/* One write for each line, because several processes may share the file. */
+	if (line && !muted)
+		fprintf(stderr, "%s\n", line);
+	else if (!muted)
 		fprintf(stderr, "dstctl: %s\n",
 			json_string_value(json_object_get(json, "error")) ?: "out of memory");
-	}
+	free(line);
 	json_decref(json);
 }
 

@@ -4,18 +4,14 @@
  * of the move in the shared settings is all that is remembered. So the next primary goes on after a
  * failover, and the timer after an interrupted command.
  */
-#include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "cluster/converge.h"
 #include "cluster/journal.h"
 
 #define MAX_STEPS	8
 #define RENEW_SECONDS	300
-#define POLL_SECONDS	2
-#define PRINT_MS	10000
-#define LOOK_MS		60000	/* a wait ends after so long, even if the primary has no news */
+#define SLOT_MS		5000
 
 /**
  * struct loop - the state of converge()
@@ -56,7 +52,7 @@ static void tell(const struct loop *l, const char *state, const char *text)
 	fflush(stdout);
 }
 
-static int store_phase(struct pooled *vol, enum move_phase phase)
+int store_phase(struct pooled *vol, enum move_phase phase)
 {
 	json_t *changes = kept(json_object());
 
@@ -87,6 +83,10 @@ static void view_nodes(struct loop *l)
 	const json_t *copy;
 	int i;
 
+	for (i = 0; i < l->volume.nr; i++)
+		if (is_async(vol, node_in(vol->volume, i)) &&
+		    is_about_to_reconnect(vol->volume, node_in(vol->volume, i)))
+			l->volume.nodes[i].condition = NODE_SYNCING;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
 		copy = copy_on(vol, m);
 		for (i = 0; i < l->volume.nr; i++) {
@@ -133,7 +133,7 @@ static int look(struct loop *l)
 	return 0;
 }
 
-static int mark_ready(struct pooled *vol, struct machine *machine)
+int mark_ready(struct pooled *vol, struct machine *machine)
 {
 	return !json_is(copy_on(vol, machine), "state", "ready") &&
 	       machine_run(&vol->cluster, machine,
@@ -141,13 +141,11 @@ static int mark_ready(struct pooled *vol, struct machine *machine)
 }
 
 /* The next plan takes another machine. The loop finds out whether the node was added after all. */
-static int note_refusal(struct loop *l)
+static int report_refusal(struct loop *l)
 {
 	l->outcome->refusal = textf("%s has not taken %s: %s", target_name(l),
 				    node_text(l->vol->volume, old_node(l)), last_error());
-	json_object_set_new(json_object_get(l->outcome->memory, "refusals"),
-			    textf("%s/%s", l->vol->uuid, json_text(l->entry, "pool")),
-			    json_integer(now_ms()));
+	l->outcome->refused_by = json_text(l->entry, "pool");
 	return 0;
 }
 
@@ -155,22 +153,27 @@ static int add_successor(struct loop *l)
 {
 	struct pooled *vol = l->vol;
 	struct move move = replacement_of(vol, old_node(l), target(l));
+	bool is_order = l->volume.move.cause == CAUSE_ORDER;
 
-	move.like = move.old;
-	move.old = l->volume.move.in_place ? move.old : NULL;
-	if (l->volume.has_services && !move.witness && !machine_has_services(move.to))
-		move.tag = NEEDS_SERVICES "=yes";
+	if (is_order) {
+		move.tag = json_string_value(json_object_get(l->entry, "tag"));
+	} else {
+		move.like = move.old;
+		move.old = l->volume.move.in_place ? move.old : NULL;
+		if (l->volume.has_services && !move.witness && !machine_has_services(move.to))
+			move.tag = NEEDS_SERVICES "=yes";
+	}
 	if (store_phase(vol, MOVE_BEGUN))
 		return EXIT_REFUSED;
 	tell(l, "begun", textf("%s. It is rebuilt on %s", json_text(l->entry, "reason"),
 			       move.to->name));
-	if (move.tag && l->view.machines[l->volume.move.to].is_old)
+	if (!is_order && move.tag && l->view.machines[l->volume.move.to].is_old)
 		refuse("it lacks the services, and would stand by with its DST 1.0");
 	else if (!move_begin(&move))
 		return mark_ready(vol, move.to);
 	if (!vol->volume)
 		return EXIT_REFUSED;
-	return note_refusal(l);
+	return report_refusal(l);
 }
 
 /* The volume has had one copy too many, so "node remove" need not warn that it loses one. */
@@ -190,10 +193,12 @@ static int drop_successor(struct loop *l)
 	const json_t *old = old_node(l);
 	struct pooled *vol = l->vol;
 
+	if (move->phase == MOVE_DROPPED && json_flag(old, "leaving"))
+		return machine_run(&vol->cluster, vol->primary,
+				   WORDS("volume", "rebalance", vol->name, "--cancel"));
 	if (move->phase == MOVE_DROPPED)
 		return remove_surplus(vol, node_in(vol->volume, move->successor));
-	json_object_set(json_object_get(json_object_get(l->outcome->memory, "nodes"),
-					json_text(old, "uuid")), "relapsed", json_true());
+	l->outcome->relapsed = json_text(old, "uuid");
 	tell(l, "dropped", textf("the rebuild on %s is dropped, because %s", target_name(l),
 				 l->volume.nodes[move->successor].condition == NODE_LOST ?
 				 "the new node is lost" :
@@ -220,14 +225,17 @@ static int finish(struct loop *l)
 {
 	struct pooled *vol = l->vol;
 	struct machine *to = target(l);
+	bool usable = to && !why_unusable(to);
 
-	if (to && why_unusable(to) && note_update(vol, to))
+	if ((to && !usable && note_update(vol, to)) || (usable && mark_ready(vol, to)) ||
+	    keep_startable(vol, to == vol->primary, NULL))
 		return EXIT_REFUSED;
-	if (to && !why_unusable(to) && (mark_ready(vol, to) || stand_by(vol, to)))
+	if (usable && !json_flag(l->entry, "returns") &&
+	    (stand_by(vol, to) || take_first_snapshot(vol, to)))
 		return EXIT_REFUSED;
-	if (keep_startable(vol, to == vol->primary, NULL) || store_phase(vol, MOVE_NONE))
+	if (store_phase(vol, MOVE_NONE))
 		return EXIT_REFUSED;
-	tell(l, "done", textf("the rebuild on %s is complete", target_name(l)));
+	tell(l, "done", textf("the new node on %s is complete", target_name(l)));
 	l->outcome->moved = true;
 	return 0;
 }
@@ -237,6 +245,8 @@ static int note_wait(struct loop *l)
 	struct decision d = { .node = l->volume.move.node, .wait = l->outcome->wait };
 	const char *text = wait_text(&l->view, l->vol->volume, &d);
 
+	l->outcome->ordered = l->volume.move.cause == CAUSE_ORDER &&
+			      l->volume.move.phase == MOVE_BEGUN ? target(l) : NULL;
 	l->outcome->text = d.wait == WAIT_COPYING ? textf("%s at %s", text, target_name(l)) : text;
 	/* A move that stands still gets stale, and leaves its turn to other volumes. */
 	if ((d.wait != WAIT_COPYING && d.wait != WAIT_SLOT) ||
@@ -278,6 +288,7 @@ int converge(struct pooled *vol, struct outcome *outcome)
 {
 	const struct context *own = vol->ctx;
 	struct context plain = *own;
+	enum absent absent = vol->cluster.absent;
 	static struct loop l;
 	enum move_step step = STEP_ADD;
 	int status = 0, i;
@@ -299,51 +310,12 @@ int converge(struct pooled *vol, struct outcome *outcome)
 			break;
 	}
 	vol->ctx = own;
-	vol->cluster.absent = ABSENT_NONE;
+	vol->cluster.absent = absent;
 	return i == MAX_STEPS && !outcome->wait ? refuse("the move makes no progress") : status;
 }
 
-/* Returns a text that changes whenever the status on the primary may allow another step. */
-const char *fingerprint_of(const json_t *status)
-{
-	const char *text = textf("%s %d", json_text(status, "health"), is_moving(status));
-	const json_t *node;
-	size_t i;
-
-	for_each_node(status, i, node)
-		text = textf("%s %s", text, json_text(node, "state"));
-	return text;
-}
-
-/* This can take hours, so the volume's lock is released first. */
-static int await_news(struct pooled *vol, const struct outcome *outcome)
-{
-	int64_t end = now_ms() + (outcome->wait == WAIT_SLOT ? PRINT_MS : LOOK_MS);
-	const char *before = fingerprint_of(vol->volume);
-	int64_t print_at = now_ms() + PRINT_MS;
-	char text[MESSAGE_SIZE];
-	const json_t *status;
-	bool same = true;
-	size_t count;
-
-	if (cluster_lock(&vol->cluster, ""))
-		return EXIT_REFUSED;
-	for (count = kept_count(); same && now_ms() < end; kept_release(count)) {
-		sleep(POLL_SECONDS);
-		if (machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name)))
-			return EXIT_REFUSED;
-		status = json_object_get(vol->primary->result, "volume");
-		same = !strcmp(before, fingerprint_of(status));
-		if (now_ms() < print_at || outcome->quiet || !*copying_text(status, text))
-			continue;
-		printf("%s: %s\n", vol->name, text);
-		fflush(stdout);
-		print_at = now_ms() + PRINT_MS;
-	}
-	return 0;
-}
-
-static int await_move(struct pooled *vol, struct outcome *outcome)
+/* Like converge(), but the move has ended afterwards. */
+int await_move(struct pooled *vol, struct outcome *outcome)
 {
 	while (!converge(vol, outcome)) {
 		if (!outcome->wait)
@@ -351,61 +323,23 @@ static int await_move(struct pooled *vol, struct outcome *outcome)
 		if (outcome->wait != WAIT_COPYING && outcome->wait != WAIT_SLOT)
 			return refuse("the move of volume %s %s. It goes on by itself", vol->name,
 				      outcome->text);
-		if (await_news(vol, outcome))
+		if (await_news(vol, outcome->wait == WAIT_SLOT ? SLOT_MS : LOOK_MS,
+			       outcome->ordered, outcome->ordered))
 			break;
 	}
 	return EXIT_REFUSED;
 }
 
-/* Like converge(), with connections of its own. If it @waits, the move has ended afterwards. */
-int converge_volume(const struct context *ctx, const json_t *status, struct outcome *outcome,
-		    bool waits)
+/* Prepares the volume of a job for pooled_open(), and reaches the "machines" that the job names. */
+int open_job(struct pooled *vol, const struct context *ctx, const json_t *job)
 {
-	char *args[2] = { (char *)json_text(status, "name") };
-	struct context own = *ctx;
-	static struct pooled vol;
-	int result;
+	static struct context own;
+	static char *args[2];
 
+	args[0] = (char *)json_text(job, "name");
+	own = *ctx;
 	own.args = args;
 	own.nargs = 1;
-	vol = (struct pooled){ .ctx = &own, .uuid = json_text(status, "uuid") };
-	result = waits ? await_move(&vol, outcome) : converge(&vol, outcome);
-	cluster_close(&vol.cluster);
-	return result;
-}
-
-/**
- * settle_move() - end the move of a volume, before a person changes its nodes
- * @vol:	is open, and has a primary. It is read again, so pointers to its nodes are outdated
- * @node:	that the person moves away, or NULL
- * @agrees:	the person wants it on the machine that the move has chosen
- * @moved:	is set if the move was that very one, and is complete
- *
- * A rebuild that has begun is completed first, unless the person wants another machine for it.
- * Any other move is dropped.
- *
- * Return: an exit status.
- */
-int settle_move(struct pooled *vol, const json_t *node, bool agrees, bool *moved)
-{
-	const json_t *entry = move_of(all_settings(&vol->cluster), vol->uuid);
-	const struct machine *to = cluster_locate(&vol->cluster, json_text(entry, "pool"));
-	bool is_old = node && json_is(entry, "node", json_text(node, "uuid"));
-	bool is_new = node && to && node == node_on(vol, to);
-	bool is_same = is_old && agrees, in_place = json_flag(entry, "in_place");
-	bool goes_on = json_is(entry, "phase", "begun") &&
-		       (in_place || (json_is(entry, "cause", "lost") && !is_old && !is_new));
-	struct outcome outcome = { .quiet = vol->ctx->json };
-
-	*moved = false;
-	if (!entry)
-		return 0;
-	if (!is_same && !goes_on && store_phase(vol, MOVE_DROPPED))
-		return EXIT_REFUSED;
-	if (!is_same && in_place)
-		return 0;
-	if (await_move(vol, &outcome) || reopen(vol))
-		return EXIT_REFUSED;
-	*moved = is_same && outcome.moved;
-	return 0;
+	*vol = (struct pooled){ .ctx = &own, .name = args[0], .uuid = json_text(job, "uuid") };
+	return cluster_connect(&vol->cluster, json_object_get(job, "machines"));
 }

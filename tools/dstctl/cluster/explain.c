@@ -24,6 +24,8 @@ const char *lack_text(const struct cluster_view *view, const struct wish *wish, 
 		return "is in maintenance";
 	case LACK_EVACUATED:
 		return textf("was evacuated ('dstctl machine add %s' ends that)", m->name);
+	case LACK_WANTED:
+		return "is not named by --to";
 	case LACK_SECOND_SITE:
 		return "is a second site";
 	case LACK_TAKEN:

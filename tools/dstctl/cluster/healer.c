@@ -15,8 +15,7 @@
 #define ROUND_MS	50000	/* the timer starts the next run after a minute */
 #define MAX_GAP_MS	120000	/* a longer time between two runs counts only so much */
 #define REFUSAL_MS	600000	/* a machine that has refused a node is not asked for so long */
-#define POLL_SECONDS	2
-#define SLOT_MS		6000
+#define POLL_MS		1000
 
 /**
  * struct healer - one run of the timer
@@ -24,14 +23,16 @@
  * @memory:	see journal.h
  * @settings:	those of this machine
  * @volumes:	the status of its primaries in pools
- * @seen:	for each uuid, "fingerprint" and "due_at": when converge() has to look again
+ * @jobs:	the last one for each uuid. It is due again at "due_at", or with another "fingerprint"
+ * @crew:	runs them
  */
 struct healer {
 	const struct context *ctx;
 	json_t *memory;
 	const json_t *settings;
 	json_t *volumes;
-	json_t *seen;
+	json_t *jobs;
+	struct crew crew;
 };
 
 static void say(struct healer *h, const json_t *status, enum wait wait, const char *text)
@@ -191,34 +192,61 @@ static void plan(struct healer *h)
 	survey_end(&s);
 }
 
+static int take_steps(void *healer, json_t *job)
+{
+	const struct healer *h = healer;
+	struct outcome o = { .memory = h->memory, .quiet = h->ctx->json };
+	static struct pooled vol;
+	int status = open_job(&vol, h->ctx, job) || converge(&vol, &o);
+
+	json_object_update_new(job, json_pack("{s:i, s:s*, s:o*, s:s*, s:s*}", "wait", o.wait,
+					      "text", o.text, "refusal",
+					      o.refusal ? text_json(o.refusal) : NULL,
+					      "refused_by", o.refused_by, "relapsed", o.relapsed));
+	cluster_close(&vol.cluster);
+	return status;
+}
+
+static void take_result(struct healer *h, json_t *job)
+{
+	enum wait wait = json_flag(job, "failed") ? WAIT_MACHINE : json_number(job, "wait");
+
+	if (json_flag(job, "failed"))
+		say(h, job, wait, textf("has failed, and tries again: %s", json_text(job, "error")));
+	else if (*json_text(job, "refusal") && !wait)
+		say(h, job, WAIT_MACHINE,
+		    textf("tries another machine, because %s", json_text(job, "refusal")));
+	else
+		say(h, job, wait, wait ? json_text(job, "text") : "");
+	if (*json_text(job, "refused_by"))
+		note_refusal(h->memory, json_text(job, "uuid"), json_text(job, "refused_by"));
+	json_object_set(json_object_get(json_object_get(h->memory, "nodes"),
+					json_text(job, "relapsed")), "relapsed", json_true());
+	json_object_set(job, "goes_on", json_boolean(wait == WAIT_COPYING || wait == WAIT_SLOT));
+	json_object_set_new(job, "due_at", json_integer(now_ms() + ROUND_MS));
+	memory_store(h->memory);
+}
+
 /* Returns true if the move of a volume goes on by itself, so that another look is worth it. */
 static bool advance(struct healer *h, const json_t *status)
 {
-	const char *uuid = json_text(status, "uuid"), *fingerprint = fingerprint_of(status);
-	const json_t *seen = json_object_get(h->seen, uuid);
-	struct outcome p = { .memory = h->memory, .quiet = h->ctx->json };
-	bool goes_on;
+	const char *uuid = json_text(status, "uuid");
+	const char *fingerprint = textf("%s %d", fingerprint_of(status),
+					is_its_turn(h->settings, uuid));
+	json_t *job = json_object_get(h->jobs, uuid);
 
-	if (seen && !json_flag(seen, "goes_on"))
-		return false;
-	if (json_is(seen, "fingerprint", fingerprint) &&
-	    (uint64_t)now_ms() < json_number(seen, "due_at"))
+	if (job && !json_object_get(job, "goes_on"))
 		return true;
-	if (converge_volume(h->ctx, status, &p, false))
-		say(h, status, WAIT_MACHINE,
-		    textf("has failed, and tries again: %s", last_error()));
-	else if (p.refusal && !p.wait)
-		say(h, status, WAIT_MACHINE, textf("tries another machine, because %s", p.refusal));
-	else
-		say(h, status, p.wait, p.wait ? p.text : "");
-	goes_on = p.wait == WAIT_COPYING || p.wait == WAIT_SLOT;
-	json_object_set_new(h->seen, uuid,
-			    json_pack("{s:s, s:b, s:I}", "fingerprint", fingerprint, "goes_on",
-				      goes_on, "due_at",
-				      (json_int_t)(now_ms() + (p.wait == WAIT_SLOT ? SLOT_MS :
-										     ROUND_MS))));
-	memory_store(h->memory);
-	return goes_on;
+	if (job && !json_flag(job, "goes_on"))
+		return false;
+	if (h->crew.nr == MAX_WORKERS || (json_is(job, "fingerprint", fingerprint) &&
+					  (uint64_t)now_ms() < json_number(job, "due_at")))
+		return true;
+	job = json_pack("{s:s, s:s, s:s}", "name", json_text(status, "name"), "uuid", uuid,
+			"fingerprint", fingerprint);
+	json_object_set_new(h->jobs, uuid, job);
+	crew_start(&h->crew, job);
+	return true;
 }
 
 /* Returns true if a move goes on. Those that have their slot come first. */
@@ -251,9 +279,13 @@ static bool advance_all(struct healer *h)
 int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct context *ctx,
 								   const char *name))
 {
-	struct healer h = { .ctx = ctx, .seen = kept(json_object()) };
+	struct healer h = {
+		.ctx = ctx, .jobs = kept(json_object()), .crew = { .work = take_steps, .arg = &h },
+	};
 	int64_t end = now_ms() + ROUND_MS;
 	int lock = lock_file("healing", false);
+	size_t count;
+	json_t *job;
 
 	if (lock < 0)
 		return 0;
@@ -263,10 +295,14 @@ int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct 
 	count_downtimes(&h);
 	forget_old_refusals(&h);
 	plan(&h);
-	while (advance_all(&h) && now_ms() < end) {
-		sleep(POLL_SECONDS);
+	for (count = kept_count(); advance_all(&h) && now_ms() < end;) {
+		for (job = crew_wait(&h.crew, POLL_MS); job; job = crew_wait(&h.crew, 0))
+			take_result(&h, job);
+		kept_release(count);
 		read_volumes(&h, kept(read_status(ctx, NULL)));
 	}
+	while (h.crew.nr)
+		take_result(&h, crew_wait(&h.crew, -1));
 	memory_store(h.memory);
 	close(lock);
 	return 0;

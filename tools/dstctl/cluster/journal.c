@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cluster/journal.h"
+#include "pool/words.h"
 
 #define MEMORY_FILE	LOCK_FOLDER "/healing.json"
 #define EVENTS_FILE	LOCK_FOLDER "/moves.log"
@@ -24,6 +25,13 @@ void memory_store(const json_t *memory)
 {
 	if (!json_dump_file(memory, MEMORY_FILE ".new", JSON_COMPACT))
 		rename(MEMORY_FILE ".new", MEMORY_FILE);
+}
+
+/* The next survey then gives that volume no node in that pool. */
+void note_refusal(json_t *memory, const char *uuid, const char *pool)
+{
+	json_object_set_new(json_object_get(memory, "refusals"), textf("%s/%s", uuid, pool),
+			    json_integer(now_ms()));
 }
 
 /* Gives "healing" and "healing_waits" to each primary of the status that is not healthy. */

@@ -15,6 +15,7 @@
  */
 json_t *memory_load(void);
 void memory_store(const json_t *memory);
+void note_refusal(json_t *memory, const char *uuid, const char *pool);
 void add_healing(json_t *volumes);
 
 void log_move(const json_t *volume, const json_t *node, const char *state, const char *reason);

@@ -37,18 +37,26 @@ int start_on(struct pooled *vol, struct machine *machine);
 int restart_on(struct pooled *vol, struct machine *machine);
 int demote_primary(struct pooled *vol);
 
+/* news.c */
+#define LOOK_MS		60000	/* a wait ends after so long, even if the primary has no news */
+bool is_about_to_reconnect(const json_t *status, const json_t *node);
+const char *fingerprint_of(const json_t *status);
+int await_news(struct pooled *vol, int ms, bool must_progress, const struct machine *to);
+
 /* move_node.c */
 const char *number_of(const json_t *node);
 bool is_current(const json_t *node);
 bool is_async(const struct pooled *vol, const json_t *node);
 struct move replacement_of(struct pooled *vol, const json_t *node, struct machine *to);
-uint64_t move_size(const struct move *move);
+bool is_on(const struct pooled *vol, const json_t *node, const struct machine *machine);
+uint64_t replacement_size(const json_t *volume, const json_t *node);
+int move_check_target(const struct move *move);
 int move_check(const struct move *move);
 int move_check_copy(const struct move *move);
 int move_begin(const struct move *move);
-int move_complete(const struct move *move);
 int keep_startable(struct pooled *vol, bool own_changes, const char *next);
 int begin_removal(struct pooled *vol, const json_t *node, bool force);
+int await_removal(struct pooled *vol, const json_t *node);
 int remove_node(struct pooled *vol, const json_t *node, bool force);
 int report_departures(struct pooled *vol);
 

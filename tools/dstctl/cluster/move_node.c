@@ -4,13 +4,8 @@
  * each copy that is not a node afterwards: the old one, or the new one after a refusal.
  */
 #include <string.h>
-#include <unistd.h>
 
 #include "cluster/move.h"
-
-#define POLL_SECONDS	2
-#define PRINT_MS	10000
-#define RECONNECT_MS	3000
 
 /* Returns the number of a node as text, or "none" for NULL. */
 const char *number_of(const json_t *node)
@@ -61,24 +56,31 @@ static int on_primary(struct pooled *vol, json_t *command)
 }
 
 /* Compares node numbers, because @node may come from an earlier status. */
-static bool is_on(const struct pooled *vol, const json_t *node, const struct machine *machine)
+bool is_on(const struct pooled *vol, const json_t *node, const struct machine *machine)
 {
 	return node && !strcmp(number_of(node), number_of(node_on(vol, machine)));
 }
 
 /* ---- checks ---- */
 
+/* After a shrink, the slots that a new disk inherits can lie anywhere in the old one. */
+uint64_t replacement_size(const json_t *volume, const json_t *node)
+{
+	uint64_t extent = json_number(volume, "extent_size") ?: MIB;
+	uint64_t slots = json_flag(node, "witness") ? 0 : json_number(node, "size") / extent;
+
+	return disk_size_for(slots * extent, json_number(volume, "data_offset"), extent);
+}
+
 /* Returns the bytes of the new copy. */
-uint64_t move_size(const struct move *move)
+static uint64_t move_size(const struct move *move)
 {
 	const json_t *volume = move->vol->volume;
-	uint64_t extent = json_number(volume, "extent_size") ?: MIB;
 
 	if (move->witness)
 		return disk_size_of(move->vol, 0);
-	/* After a shrink, the slots that the new disk inherits can lie anywhere in the old one. */
 	if (move->old)
-		return disk_size_of(move->vol, json_number(move->old, "size") / extent * extent);
+		return replacement_size(volume, move->old);
 	/* A rebuild adds its node first, and then removes the lost one. */
 	return disk_size_of(move->vol, slots_for(volume, json_number(volume, "size"), !move->like));
 }
@@ -158,7 +160,7 @@ int move_check_copy(const struct move *move)
 	return cluster_wait(&vol->cluster);
 }
 
-static int check_target(const struct move *move)
+int move_check_target(const struct move *move)
 {
 	const struct pooled *vol = move->vol;
 	const json_t *copy = copy_on(vol, move->to), *there = node_on(vol, move->to);
@@ -171,83 +173,6 @@ static int check_target(const struct move *move)
 	if (copy && (!json_is(copy, "state", "new") || (there && !json_flag(copy, "blank"))))
 		return refuse("%s has an old copy. There, 'dstctl copy remove %s %s",
 			      move->to->name, vol->copy, "--accept-data-loss' DESTROYS it");
-	return 0;
-}
-
-/* ---- waiting ---- */
-
-/*
- * A new asynchronous copy is in sync at first. Within a second, it reconnects in write-behind mode,
- * and the volume may lack a quorum meanwhile. A copy that the volume needs stays in sync.
- */
-static bool is_about_to_reconnect(const struct pooled *vol, const json_t *node)
-{
-	return is_async(vol, node) && json_is(node, "state", "in-sync") &&
-	       json_number(node, "since_ms") < RECONNECT_MS;
-}
-
-/* @to has a new node, or is NULL. */
-static bool is_complete(const struct pooled *vol, const struct machine *to)
-{
-	const json_t *node = to ? node_on(vol, to) : NULL;
-
-	return is_primary_status(vol->volume) && !is_moving(vol->volume) &&
-	       (!to || (is_current(node) && !is_about_to_reconnect(vol, node)));
-}
-
-/* This can take hours, so the volume's lock is released first. */
-static int await_data(struct pooled *vol, const struct machine *to)
-{
-	int64_t print_at = now_ms() + PRINT_MS;
-	char text[MESSAGE_SIZE];
-	const char *why;
-	size_t count;
-
-	if (cluster_lock(&vol->cluster, ""))
-		return EXIT_REFUSED;
-	count = kept_count();
-	while (!on_primary(vol, WORDS("pool", "show", vol->name))) {
-		vol->volume = json_object_get(vol->primary->result, "volume");
-		if (is_complete(vol, to))
-			return 0;
-		why = why_no_progress(vol->volume, to ? node_on(vol, to) : NULL);
-		if (!vol->volume || json_is(vol->volume, "state", "stopped"))
-			why = "it was stopped";
-		else if (to && !node_on(vol, to))
-			why = "it no longer runs with the new node";
-		else if (to && !json_number(node_on(vol, to), "connections") &&
-			 now_ms() >= print_at &&
-			 json_number(node_on(vol, to), "since_ms") > SILENCE_MS)
-			why = why ?: "the new node can't be reached";
-		if (why)
-			return refuse("%s: volume %s has not finished copying: %s. %s",
-				      vol->primary->name, vol->name, why,
-				      "See 'dstctl status' there, and repeat the command");
-		if (now_ms() >= print_at) {
-			if (!vol->ctx->json)
-				puts(*copying_text(vol->volume, text) ? text :
-									"waiting for the nodes");
-			fflush(stdout);
-			print_at = now_ms() + PRINT_MS;
-		}
-		vol->volume = NULL;
-		kept_release(count);
-		sleep(POLL_SECONDS);
-	}
-	return EXIT_REFUSED;
-}
-
-/*
- * Waits until no data is left to copy, locks the volume, and reads its state again. An asynchronous
- * copy is outdated for a moment when it enters write-behind mode. If the new state shows that
- * moment, the wait goes on.
- */
-static int lock_when_complete(struct pooled *vol, const struct machine *to)
-{
-	do {
-		if (await_data(vol, to) || reopen(vol))
-			return EXIT_REFUSED;
-	} while (!is_complete(vol, to));
 	return 0;
 }
 
@@ -316,14 +241,24 @@ int begin_removal(struct pooled *vol, const json_t *node, bool force)
 	return 0;
 }
 
-/* Removes a node and its copy, and waits. @force: even if failover then lacks its third vote. */
-int remove_node(struct pooled *vol, const json_t *node, bool force)
+/* Waits until a node has left, and its copy is removed. */
+int await_removal(struct pooled *vol, const json_t *node)
 {
-	if (begin_removal(vol, node, force) || lock_when_complete(vol, NULL))
+	do {
+		if (reopen(vol))
+			return EXIT_REFUSED;
+	} while (is_moving(vol->volume) && !await_news(vol, LOOK_MS, true, NULL));
+	if (is_moving(vol->volume))
 		return EXIT_REFUSED;
 	if (json_node(vol->volume, json_number(node, "index")))
 		return refuse("the removal of node %s was cancelled", number_of(node));
 	return keep_startable(vol, false, NULL);
+}
+
+/* Removes a node and its copy, and waits. @force: even if failover then lacks its third vote. */
+int remove_node(struct pooled *vol, const json_t *node, bool force)
+{
+	return begin_removal(vol, node, force) || await_removal(vol, node);
 }
 
 /* pooled_open() has removed the old copy if that was possible. This says what is left. */
@@ -436,7 +371,7 @@ int move_begin(const struct move *move)
 {
 	struct pooled *vol = move->vol;
 
-	if (check_target(move) || move_check(move) ||
+	if (move_check_target(move) || move_check(move) ||
 	    (move->to != vol->primary && free_export(vol, move->old)))
 		return EXIT_REFUSED;
 	if (!make_copy(move) && !move_check_copy(move) &&
@@ -446,28 +381,4 @@ int move_begin(const struct move *move)
 	if (move->old)
 		remove_unused(move);
 	return EXIT_REFUSED;
-}
-
-/* A volume has both witnesses if it was interrupted while it replaced one. */
-static int remove_old_witness(const struct move *move)
-{
-	struct pooled *vol = move->vol;
-	const json_t *old = move->old ? json_node(vol->volume, json_number(move->old, "index")) :
-					NULL;
-
-	return json_flag(old, "witness") && !is_on(vol, old, move->to) &&
-	       remove_node(vol, old, false);
-}
-
-/* Waits until the new node has all data, and gives its machine its role. This can be repeated. */
-int move_complete(const struct move *move)
-{
-	struct pooled *vol = move->vol;
-
-	if (machine_run(&vol->cluster, move->to,
-			WORDS("copy", "set", vol->copy, "--tag=state=ready")) ||
-	    lock_when_complete(vol, move->to) || remove_old_witness(move) ||
-	    keep_startable(vol, move->to == vol->primary, NULL))
-		return EXIT_REFUSED;
-	return !move->returns && (stand_by(vol, move->to) || take_first_snapshot(vol, move->to));
 }

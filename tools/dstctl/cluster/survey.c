@@ -244,6 +244,19 @@ int survey_take(struct survey *s, const json_t *memory)
 	return 0;
 }
 
+/* Returns the names for ssh of the other machines that have a copy of a volume, or run it. */
+json_t *machines_of(struct survey *s, const char *uuid)
+{
+	json_t *names = kept(json_array());
+	const struct machine *m;
+
+	for (m = s->cluster.all + 1; m < cluster_end(&s->cluster); m++)
+		if (json_find(from_all_pools(m->result, "copies"), "uuid", uuid) ||
+		    json_find(json_object_get(m->result, "volumes"), "uuid", uuid))
+			json_array_extend(names, WORDS(m->ssh));
+	return names;
+}
+
 /* Leaves the survey zeroed. Its texts stay valid. */
 void survey_end(struct survey *s)
 {

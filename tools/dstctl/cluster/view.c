@@ -8,7 +8,7 @@
 #define STALE_SECONDS	900
 
 static const char *const phases[] = { "", "planned", "begun", "dropped" };
-static const char *const causes[] = { "lost", "services", "balance" };
+static const char *const causes[] = { "lost", "services", "balance", "order" };
 
 static int index_in(const char *const *names, int nr, const char *name)
 {
@@ -226,6 +226,30 @@ bool is_its_turn(const json_t *settings, const char *uuid)
 	return before < MAX_REBUILDS;
 }
 
+/* Returns jobs for volumes, each with a "uuid", in the order of their turns, and with their lanes. */
+json_t *in_turn(const json_t *jobs, const json_t *settings)
+{
+	json_t *sorted = kept(json_array()), *job;
+	const json_t *own, *other;
+	const char *uuid;
+	size_t i, k;
+
+	json_array_foreach(jobs, i, job) {
+		own = move_of(settings, json_text(job, "uuid"));
+		for (k = 0; k < i; k++) {
+			uuid = json_text(json_array_get(sorted, k), "uuid");
+			other = move_of(settings, uuid);
+			if (own && (!other || (phase_of(own) != MOVE_PLANNED ||
+					       !goes_before(other, uuid, own, json_text(job, "uuid")))))
+				break;
+		}
+		json_object_set_new(job, "lane", json_string(json_flag(own, "witness") ? "" :
+							     json_text(own, "pool")));
+		json_array_insert(sorted, k, job);
+	}
+	return sorted;
+}
+
 /* Sets the move of a volume whose nodes have their machines. */
 void view_move(struct volume_view *volume, const json_t *status, struct cluster *cluster,
 	       const json_t *settings)
@@ -242,13 +266,13 @@ void view_move(struct volume_view *volume, const json_t *status, struct cluster 
 	     cluster_locate(cluster, json_text(entry, "address"));
 	*move = (struct move_view){
 		.phase = phase_of(entry), .node = NO_INDEX, .successor = NO_INDEX,
-		.cause = index_in(causes, CAUSE_BALANCE + 1, json_text(entry, "cause")),
+		.cause = index_in(causes, CAUSE_ORDER + 1, json_text(entry, "cause")),
 		.to = to ? (int)(to - cluster->all) : NO_INDEX,
 		.in_place = json_flag(entry, "in_place"), .has_slot = is_its_turn(settings, uuid),
 	};
 	for (i = 0; i < volume->nr; i++) {
 		node = node_in(status, i);
-		if (json_is(node, "uuid", json_text(entry, "node")))
+		if (*json_text(entry, "node") && json_is(node, "uuid", json_text(entry, "node")))
 			move->node = i;
 		if ((to && volume->nodes[i].machine == move->to) ||
 		    json_is(entry, "address", host_of(json_text(node, "where"))))
@@ -264,6 +288,8 @@ static const char *reason_of(const json_t *status, const struct volume_view *vol
 	const json_t *node = node_in(status, d->node);
 	char time[32];
 
+	if (d->cause == CAUSE_ORDER)
+		return textf("%s moves for an evacuation", node_text(status, node));
 	if (d->cause == CAUSE_BALANCE)
 		return textf("%s moves for a rebalance", node_text(status, node));
 	if (d->cause == CAUSE_SERVICES)

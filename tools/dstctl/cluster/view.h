@@ -8,7 +8,8 @@
  * - "machine:HOST":	"zone", "maintenance" and "evacuated"
  * - "volume:UUID":	"heal"
  * - "move:UUID":	"phase", "cause", "reason", the uuid of the old "node", the id of the new
- *			"pool" and its "address", "in_place", "witness", and the "spare" copies
+ *			"pool" and its "address", "in_place", "witness", the "spare" copies, a "tag"
+ *			for the new copy, and "returns" as in struct move
  */
 #ifndef DSTCTL_VIEW_H
 #define DSTCTL_VIEW_H
@@ -44,6 +45,7 @@ const json_t *node_in(const json_t *status, int node);
 const char *node_text(const json_t *status, const json_t *node);
 const json_t *move_of(const json_t *settings, const char *uuid);
 bool is_its_turn(const json_t *settings, const char *uuid);
+json_t *in_turn(const json_t *jobs, const json_t *settings);
 void view_move(struct volume_view *volume, const json_t *status, struct cluster *cluster,
 	       const json_t *settings);
 void describe_move(json_t *entry, struct survey *survey, int volume, const struct decision *d);
@@ -56,6 +58,7 @@ bool may_hide_copy(const json_t *result, const char *volume);
 void view_pools(struct machine_view *view, const struct machine *machine);
 int survey_take(struct survey *survey, const json_t *memory);
 int survey_lock(struct survey *survey);
+json_t *machines_of(struct survey *survey, const char *uuid);
 void survey_end(struct survey *survey);
 
 /* explain.c */

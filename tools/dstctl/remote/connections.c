@@ -17,6 +17,8 @@
 #include "remote/remote.h"
 
 #define SSH	"ssh -o BatchMode=yes -o ConnectTimeout=10"
+#define RETRIES		5
+#define RETRY_MS	100	/* the longest first pause. It doubles with each try */
 #define HELLO_MS	1000	/* after so long without a hello, the machine's pool is probed */
 
 /* Returns the end of the array of machines. */
@@ -379,6 +381,41 @@ bool is_ssh_name(const char *name)
 	       (*name != '-' && dstb_name_len(name, 256) && strcmp(name, "localhost"));
 }
 
+/*
+ * sshd closes new connections at random while many others are logging in (MaxStartups), as when all
+ * timers begin to heal. Only the words of ssh tell that from a refusal that would come again.
+ */
+static bool was_dropped(const char *said)
+{
+	return strstr(said, "Connection closed by") || strstr(said, "Connection reset by");
+}
+
+static int connect_once(struct cluster *cluster, const json_t *names, json_t **dropped)
+{
+	const char *ssh = textf("exec %s \"$@\"", getenv("DST_SSH") ?: SSH), *name;
+	json_t *tried = kept(json_array());
+	size_t first = cluster->nr, i;
+	int status = 0;
+
+	for (i = 0; !status && (name = word_at(names, i)); i++) {
+		if (cluster_find(cluster, name) || json_object_get(cluster->failures, name))
+			continue;
+		json_array_extend(tried, WORDS(name));
+		json_object_set_new(cluster->failures, name,
+				    json_string(is_ssh_name(name) ? "" : "not a host name"));
+		if (is_ssh_name(name))
+			status = start_agent(cluster, name, WORDS("sh", "-c", ssh, "sh", name,
+								  "dstctl", "pool", "serve"));
+	}
+	if (first < cluster->nr)
+		status |= admit_new(cluster, first);
+	*dropped = kept(json_array());
+	for (i = 0; (name = word_at(tried, i)); i++)
+		if (was_dropped(json_text(cluster->failures, name)))
+			json_array_extend(*dropped, WORDS(name));
+	return status;
+}
+
 /**
  * cluster_connect() - start the agents of this machine and of others, all at the same time
  * @cluster:	zeroed, or used before. Gets the machines that answer
@@ -388,21 +425,18 @@ bool is_ssh_name(const char *name)
  */
 int cluster_connect(struct cluster *cluster, const json_t *names)
 {
-	const char *ssh = textf("exec %s \"$@\"", getenv("DST_SSH") ?: SSH), *name;
-	int status = cluster->nr ? 0 : add_this_machine(cluster);
-	size_t first = cluster->nr, i;
+	int status = cluster->nr ? 0 : add_this_machine(cluster), tries;
+	json_t *dropped;
+	size_t i;
 
-	for (i = 0; !status && (name = word_at(names, i)); i++) {
-		if (cluster_find(cluster, name) || json_object_get(cluster->failures, name))
-			continue;
-		json_object_set_new(cluster->failures, name,
-				    json_string(is_ssh_name(name) ? "" : "not a host name"));
-		if (is_ssh_name(name))
-			status = start_agent(cluster, name, WORDS("sh", "-c", ssh, "sh", name,
-								  "dstctl", "pool", "serve"));
+	for (tries = 0; !status; tries++) {
+		status = connect_once(cluster, names, &dropped);
+		if (tries == RETRIES || !json_array_size(dropped))
+			break;
+		usleep(arc4random_uniform(RETRY_MS * 1000U << tries));
+		for (names = dropped, i = 0; word_at(names, i); i++)
+			json_object_del(cluster->failures, word_at(names, i));
 	}
-	if (first < cluster->nr)
-		status |= admit_new(cluster, first);
 	return status;
 }
 

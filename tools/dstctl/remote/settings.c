@@ -9,6 +9,9 @@
 
 #include "remote/remote.h"
 
+/* The moves of a command whose machines all have DST 1.0. They outlast kept_release(). */
+static json_t *unstored;
+
 static json_t *settings_of(const struct machine *machine)
 {
 	return json_object_get(machine->file, "settings");
@@ -17,7 +20,7 @@ static json_t *settings_of(const struct machine *machine)
 /* Returns the latest entry with this id on any reached machine, or NULL. */
 const json_t *setting(struct cluster *cluster, const char *id)
 {
-	const json_t *latest = NULL, *entry;
+	const json_t *latest = json_object_get(unstored, id), *entry;
 	const struct machine *m;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
@@ -31,7 +34,7 @@ const json_t *setting(struct cluster *cluster, const char *id)
 /* Returns an object with the latest version of each entry. */
 json_t *all_settings(struct cluster *cluster)
 {
-	json_t *all = kept(json_object()), *entry;
+	json_t *all = kept(json_copy(unstored) ?: json_object()), *entry;
 	const struct machine *m;
 	const char *id;
 
@@ -87,8 +90,13 @@ int store_settings(struct cluster *cluster, json_t *changes)
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		is_kept |= !m->away && settings_of(m);
-	if (!is_kept)
+	if (!is_kept && strncmp(json_object_iter_key(json_object_iter(changes)) ?: "", "move:", 5))
 		return refuse("no machine that answers can keep settings. Upgrade DST on them");
+	if (!is_kept) {
+		kept(json_copy(unstored));
+		unstored = unstored ?: json_object();
+		return json_object_update(unstored, changes);
+	}
 	send_settings(cluster, changes);
 	return cluster_wait_for_any(cluster);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Evens out the fill of the pools, and the primaries. Each move makes the cluster better by a clear
- * margin, so a rebalance comes to rest.
+ * Evens out the fill of the pools and the primaries, or empties a machine. Each move of a rebalance
+ * makes the cluster better by a clear margin, so it comes to rest.
  */
 #include "rules/rules.h"
 
@@ -92,4 +92,40 @@ int better_primary(const struct cluster_view *view, const struct volume_view *vo
 		}
 	}
 	return best;
+}
+
+/*
+ * Lets the view offer only the machines that are @named, unless that is NULL. A person may also
+ * choose those that DST itself would leave alone.
+ */
+void begin_evacuation(struct cluster_view *view, const bool *named)
+{
+	struct machine_view *m;
+	int i;
+
+	for (i = 0, m = view->machines; i < view->nr; i++, m++) {
+		m->is_old = false;
+		m->unwanted = named && !named[i];
+		if (named && named[i]) {
+			m->maintenance = false;
+			m->evacuated = false;
+			m->second_site = false;
+		}
+	}
+}
+
+/* Decides where a node of so many bytes goes. No setting of the healing holds it back. */
+struct decision plan_evacuation(const struct cluster_view *view, const struct volume_view *volume,
+				int node, uint64_t bytes)
+{
+	struct decision d = { .node = node, .cause = CAUSE_ORDER, .wish = wish_for(volume, node) };
+
+	d.wish.bytes = bytes;
+	d.wish.urgent = true;
+	d.wish.ordered = true;
+	if (volume->nodes[node].machine != NO_INDEX)
+		d.wish.marks[volume->nodes[node].machine] |= MARK_TAKEN;
+	d.to = choose_machine(view, &d.wish);
+	d.wait = d.to == NO_INDEX ? WAIT_MACHINE : WAIT_NONE;
+	return d;
 }

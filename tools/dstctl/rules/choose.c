@@ -106,9 +106,11 @@ static enum lack lack_for_any(const struct machine_view *m)
 		       m->state == MACHINE_NO_POOL ? LACK_POOL : LACK_WORKING_POOL;
 	if (m->maintenance)
 		return LACK_MAINTENANCE;
-	if (m->evacuated)
-		return LACK_EVACUATED;
-	return m->second_site ? LACK_SECOND_SITE : LACK_NOTHING;
+	if (m->unwanted)
+		return LACK_WANTED;
+	if (m->second_site)
+		return LACK_SECOND_SITE;
+	return m->evacuated ? LACK_EVACUATED : LACK_NOTHING;
 }
 
 enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int machine)
@@ -116,7 +118,7 @@ enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int 
 	const struct machine_view *m = &view->machines[machine];
 	uint8_t marks = wish->marks[machine];
 
-	if (lack_for_any(m))
+	if (lack_for_any(m) && !(wish->ordered && lack_for_any(m) == LACK_EVACUATED))
 		return lack_for_any(m);
 	if (marks & (MARK_COPY | MARK_WITNESS | MARK_TAKEN))
 		return LACK_TAKEN;

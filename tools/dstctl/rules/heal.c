@@ -188,27 +188,35 @@ int find_lost_peer(const struct cluster_view *view, const struct volume_view *vo
 }
 
 /* The reasons for a move may have ended since it was planned. */
+static bool is_still_due(const struct cluster_view *view, const struct volume_view *volume)
+{
+	const struct move_view *move = &volume->move;
+	const struct node_view *old = &volume->nodes[move->node];
+	enum wait why;
+
+	if (view->machines[move->to].maintenance)
+		return false;
+	if (old->condition != (move->cause == CAUSE_LOST ? NODE_LOST : NODE_WORKS))
+		return false;
+	if (move->cause != CAUSE_LOST &&
+	    (!has_all_copies(volume) || moves_from_primary(volume, old)))
+		return false;
+	why = why_node_stays(view, volume, move->node, move->cause);
+	/* A new primary counts the delay anew. */
+	return !why || why == WAIT_DELAY;
+}
+
 static enum move_step first_step(const struct cluster_view *view, const struct volume_view *volume,
 				 enum wait *wait)
 {
 	const struct move_view *move = &volume->move;
-	const struct node_view *old;
-	enum wait why;
 
 	if (move->phase != MOVE_PLANNED || move->node == NO_INDEX || move->to == NO_INDEX ||
-	    view->machines[move->to].maintenance)
+	    (move->cause != CAUSE_ORDER && !is_still_due(view, volume)))
 		return STEP_FORGET;
-	old = &volume->nodes[move->node];
-	if (old->condition != (move->cause == CAUSE_LOST ? NODE_LOST : NODE_WORKS))
-		return STEP_FORGET;
-	if (move->cause != CAUSE_LOST &&
-	    (!has_all_copies(volume) || moves_from_primary(volume, old)))
-		return STEP_FORGET;
-	why = why_node_stays(view, volume, move->node, move->cause);
-	/* A new primary counts the delay anew. */
-	if (why && why != WAIT_DELAY)
-		return STEP_FORGET;
-	return move->has_slot || old->role == ROLE_WITNESS ? STEP_ADD : wait_for(WAIT_SLOT, wait);
+	if (move->has_slot || volume->nodes[move->node].role == ROLE_WITNESS)
+		return STEP_ADD;
+	return wait_for(WAIT_SLOT, wait);
 }
 
 /* A resync of the old copy is quicker than a rebuild, unless its disk fails again and again. */
@@ -240,6 +248,36 @@ static enum move_step last_step(const struct cluster_view *view, const struct vo
 	       STEP_DROP : STEP_REMOVE;
 }
 
+/*
+ * For an order, the module itself removes the old node, unless the replacement of a witness was
+ * interrupted. If the new node is lost, the order ends, so that the volume can heal again.
+ */
+static enum move_step step_of_order(const struct cluster_view *view,
+				    const struct volume_view *volume, enum wait *wait)
+{
+	const struct move_view *move = &volume->move;
+	const struct node_view *new = &volume->nodes[move->successor], *old = NULL;
+	bool lost = new->condition == NODE_LOST && new->lost_ms >= view->heal_after_ms;
+
+	if (move->node != NO_INDEX && move->node != move->successor)
+		old = &volume->nodes[move->node];
+	if (lost && !old)
+		return STEP_FORGET;
+	if (old && !new->leaving &&
+	    (move->phase == MOVE_DROPPED ||
+	     (lost && view->heals && volume->heals &&
+	      (move->to == NO_INDEX || !view->machines[move->to].maintenance)))) {
+		if (why_volume_waits(volume))
+			return wait_for(why_volume_waits(volume), wait);
+		return new->irreplaceable ? wait_for(WAIT_LAST_COPY, wait) : STEP_DROP;
+	}
+	if (new->condition != NODE_WORKS || volume->moving || has_leaving_node(volume))
+		return wait_for(WAIT_COPYING, wait);
+	if (!old || old->role != ROLE_WITNESS || new->role != ROLE_WITNESS)
+		return STEP_FINISH;
+	return volume->activity == VOLUME_DOWN ? wait_for(WAIT_QUORUM, wait) : STEP_REMOVE;
+}
+
 /**
  * next_step() - decide how the move of a volume goes on
  * @view:	needs only the settings, and those of the machines of @volume
@@ -264,6 +302,8 @@ enum move_step next_step(const struct cluster_view *view, const struct volume_vi
 		return first_step(view, volume, wait);
 	if (move->phase == MOVE_PLANNED)
 		return STEP_FORGET;
+	if (move->cause == CAUSE_ORDER)
+		return step_of_order(view, volume, wait);
 	if (volume->activity == VOLUME_DOWN || volume->activity == VOLUME_BUSY)
 		return wait_for(why_volume_waits(volume), wait);
 	if (new->leaving || (old && old->leaving))

@@ -39,6 +39,7 @@ struct pool_view {
  * @state:	whether any of its pools can be used
  * @maintenance: it may be away on purpose
  * @evacuated:	the operator has emptied it
+ * @unwanted:	the operator has named other machines for the command
  * @second_site: it has asynchronous copies, so it may be far away
  * @healed_away: it had nodes, and all of them were rebuilt elsewhere
  * @is_old:	it has DST 1.0, which lets each copy stand by
@@ -55,6 +56,7 @@ struct machine_view {
 	enum machine_state state;
 	bool maintenance;
 	bool evacuated;
+	bool unwanted;
 	bool second_site;
 	bool healed_away;
 	bool is_old;
@@ -101,6 +103,7 @@ enum services_need { SERVICES_NONE, SERVICES_WANTED, SERVICES_NEEDED };
  * @block_size:	of its volume, or 0 for any
  * @witness:	it has no data
  * @urgent:	it restores redundancy, so it should not share a link with other rebuilds
+ * @ordered:	a person moves it, so an evacuated machine is the last resort
  * @services:	what its machine should have
  * @most_in_zone: the most copies that a zone may have, or 0 for any number
  * @marks:	enum mark, for each machine
@@ -111,6 +114,7 @@ struct wish {
 	uint32_t block_size;
 	bool witness;
 	bool urgent;
+	bool ordered;
 	enum services_need services;
 	uint32_t most_in_zone;
 	uint8_t marks[MAX_MACHINES];
@@ -124,6 +128,7 @@ enum lack {
 	LACK_WORKING_POOL,
 	LACK_MAINTENANCE,
 	LACK_EVACUATED,
+	LACK_WANTED,
 	LACK_SECOND_SITE,
 	LACK_TAKEN,
 	LACK_CLASS,
@@ -198,7 +203,8 @@ struct node_view {
 	bool relapsed;
 };
 
-enum cause { CAUSE_LOST, CAUSE_SERVICES, CAUSE_BALANCE };
+/* An order comes from a person: "node add", "node replace", "machine evacuate" or a failback. */
+enum cause { CAUSE_LOST, CAUSE_SERVICES, CAUSE_BALANCE, CAUSE_ORDER };
 enum move_phase { MOVE_NONE, MOVE_PLANNED, MOVE_BEGUN, MOVE_DROPPED };
 
 /**
@@ -321,6 +327,9 @@ enum move_step next_step(const struct cluster_view *view, const struct volume_vi
 			 enum wait *wait);
 
 /* balance.c */
+void begin_evacuation(struct cluster_view *view, const bool *named);
+struct decision plan_evacuation(const struct cluster_view *view, const struct volume_view *volume,
+				int node, uint64_t bytes);
 int plan_balance(const struct cluster_view *view, const struct volume_view *volumes, int nr,
 		 struct decision *decision);
 int better_primary(const struct cluster_view *view, const struct volume_view *volume);

@@ -1,58 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl machine evacuate: moves all nodes and primaries off a machine. Many volumes copy at once.
- * A new copy has the tag "evacuates" until its move is complete, so that a repetition finds it.
+ * dstctl machine evacuate: moves all nodes and primaries off a machine. It first hands the volumes
+ * over, then plans all moves, and waits for them. The timers complete the moves after an
+ * interruption.
  */
-#include <errno.h>
 #include <string.h>
 
-#include "cmd/snapshot/snapshots.h"
+#include "cluster/journal.h"
+#include "cmd/machine/evacuation.h"
 
 /**
- * struct target - what an evacuation knows of a machine
- * @status:	its "machine list --local" when the command began, or NULL
- * @allowed:	it may get nodes
- * @tried:	it was offered the node of the current volume
- * @planned:	the bytes that a dry run has given it so far
+ * struct plan - the state of the command
+ * @e:		what the jobs need to know
+ * @survey:	all machines
+ * @from:	the one to empty
+ * @is_readable: it has pools, and all of them can be read
+ * @jobs:	see evacuation.h
+ * @memory:	has the refusals
  */
-struct target {
-	const json_t *status;
-	bool allowed;
-	bool tried;
-	uint64_t planned;
-};
-
-/**
- * struct evacuation - a machine to empty
- * @ctx:	the command line, with the current volume as its argument
- * @vol:	that volume. Its cluster has all machines
- * @entry:	its result: "volume", "uuid", "moved", and maybe "to" and "primary"
- * @place:	its place among all volumes, as text
- * @from:	the machine
- * @dry_run:	change nothing
- * @view:	of the machines, with the nodes that they have got so far
- * @targets:	for each machine of the cluster
- */
-struct evacuation {
-	struct context ctx;
-	struct pooled vol;
-	json_t *entry;
-	const char *place;
+struct plan {
+	struct evacuation e;
+	struct survey survey;
 	struct machine *from;
-	bool dry_run;
-	struct cluster_view view;
-	struct target targets[MAX_MACHINES];
+	bool is_readable;
+	json_t *jobs;
+	json_t *memory;
 };
 
-static struct target *target_of(struct evacuation *e, const struct machine *machine)
+static size_t readable_pools(const struct machine *machine)
 {
-	return &e->targets[machine - e->vol.cluster.all];
-}
-
-/* Returns how many pools of a machine can be read. */
-static size_t readable_pools(struct evacuation *e, const struct machine *machine)
-{
-	const json_t *pools = pools_in(target_of(e, machine)->status), *pool;
+	const json_t *pools = pools_in(machine->result), *pool;
 	size_t count = 0, i;
 
 	json_array_foreach(pools, i, pool)
@@ -60,511 +37,220 @@ static size_t readable_pools(struct evacuation *e, const struct machine *machine
 	return count;
 }
 
-static bool is_readable(struct evacuation *e, const struct machine *machine)
+/* Reads all machines. No other command or timer plans a move until survey_end(). */
+static int look(struct plan *p)
 {
-	size_t count = readable_pools(e, machine);
-
-	return count && count == json_array_size(pools_in(target_of(e, machine)->status));
-}
-
-static const char *tag_value(const struct evacuation *e)
-{
-	return *e->from->pool ? e->from->pool : e->from->name;
-}
-
-static void progress(const struct evacuation *e, const char *text)
-{
-	if (!e->ctx.json)
-		printf("%s %s: %s\n", e->place, e->vol.name, text);
-	fflush(stdout);
-}
-
-/* ---- which volumes, and which machines ---- */
-
-/*
- * Reads the status of all machines, and chooses those that may get nodes. Without --to, a machine
- * with asynchronous copies gets none, because it may be at another site.
- */
-static int inventory(struct evacuation *e, const char *name)
-{
-	const json_t *to = machines_in(&e->ctx, "to");
-	struct cluster *cluster = &e->vol.cluster;
-	struct machine *m;
+	const json_t *to = machines_in(p->e.ctx, "to"), *job;
+	struct cluster *cluster = &p->survey.cluster;
+	bool named[MAX_MACHINES] = { 0 };
+	const struct machine_view *m;
 	size_t i;
 
-	if (cluster_reach(cluster, to) || cluster_reach_all(cluster) ||
-	    cluster_reach(cluster, WORDS(name)) || cluster_reach_all(cluster))
+	if (cluster_reach(cluster, to) || cluster_reach_all(cluster))
 		return EXIT_REFUSED;
-	e->from = cluster_find(cluster, name);
-	if (e->from->away && !*e->from->listen && is_ip_address(name))
-		e->from->listen = name;
-	if (e->from->away && !*e->from->listen)
-		return refuse_with(ENOENT, "no machine is known as %s. %s", name,
-				   "See 'dstctl machine list', or give the IP address of its pool");
-	for (m = cluster->all; m < cluster_end(cluster); m++)
-		if (!m->away)
-			machine_ask(m, WORDS("machine", "list", "--local"));
-	if (cluster_wait(cluster))
+	json_array_foreach(p->jobs, i, job)
+		if (cluster_connect(cluster, json_object_get(job, "machines")))
+			return EXIT_REFUSED;
+	p->from = reach_evacuated(cluster, p->e.ctx->args[0]);
+	if (!p->from || survey_lock(&p->survey) || survey_take(&p->survey, p->memory))
 		return EXIT_REFUSED;
-	view_machines(&e->view, cluster, all_settings(cluster));
-	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		target_of(e, m)->status = m->away ? NULL : m->result;
-		view_pools(&e->view.machines[m - cluster->all], m);
-		target_of(e, m)->allowed = !word_at(to, 0) && m != e->from &&
-			readable_pools(e, m) && !e->view.machines[m - cluster->all].second_site;
-	}
 	for (i = 0; word_at(to, i); i++)
-		target_of(e, cluster_find(cluster, word_at(to, i)))->allowed = true;
-	return target_of(e, e->from)->allowed ? refuse("--to can't name %s itself", name) : 0;
+		named[cluster_find(cluster, word_at(to, i)) - cluster->all] = true;
+	if (named[p->from - cluster->all])
+		return refuse("--to can't name %s itself", p->e.ctx->args[0]);
+	begin_evacuation(&p->survey.view, i ? named : NULL);
+	p->e.tag = *p->from->pool ? p->from->pool : p->from->name;
+	p->e.allowed = kept(json_array());
+	for (i = 0, m = p->survey.view.machines; i < cluster->nr; i++, m++)
+		if (!m->unwanted && !m->second_site && &cluster->all[i] != p->from)
+			json_array_extend(p->e.allowed, WORDS(cluster->all[i].pool));
+	i = readable_pools(p->from);
+	p->is_readable = i && i == json_array_size(pools_in(p->from->result));
+	return 0;
 }
 
-/*
- * Returns true if the inventory shows, or can't rule out, that a volume has a node on the machine.
- */
-static bool may_have_node(struct evacuation *e, const char *uuid)
+/* Otherwise its empty pool would be the first choice for each new node. */
+static int mark_evacuated(struct plan *p)
+{
+	struct cluster *cluster = &p->survey.cluster;
+	json_t *changes = kept(json_object());
+
+	if (p->e.dry_run || !*p->from->pool)
+		return 0;
+	json_object_set(edit_setting(cluster, changes, machine_setting_id(cluster, p->from)),
+			"evacuated", json_true());
+	return store_settings(cluster, changes);
+}
+
+/* ---- the volumes ---- */
+
+/* Returns the index of a volume in the survey, or NO_INDEX. */
+static int find_volume(const struct plan *p, const char *uuid)
+{
+	int i = p->survey.nr;
+
+	while (i-- && !json_is(json_array_get(p->survey.statuses, (size_t)i), "uuid", uuid))
+		;
+	return i;
+}
+
+/* Returns true if the survey shows, or can't rule out, that a volume has a node on the machine. */
+static bool may_have_node(const struct plan *p, const char *uuid)
+{
+	int i = find_volume(p, uuid);
+	const json_t *status = json_array_get(p->survey.statuses, (size_t)i);
+
+	return !status || json_find(json_object_get(status, "nodes"), "where", "") ||
+	       machine_node(p->from, status,
+			    &p->survey.cluster.all[p->survey.volumes[i].primary] == p->from);
+}
+
+static void add_job(struct plan *p, const char *name, const char *uuid)
+{
+	if (!json_find(p->jobs, "uuid", uuid))
+		json_array_append_new(p->jobs, json_pack("{s:s, s:s, s:O}", "name", name, "uuid",
+							 uuid, "machines",
+							 machines_of(&p->survey, uuid)));
+}
+
+static void list_volumes(struct plan *p)
 {
 	const struct machine *m;
-	const json_t *volume;
-
-	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
-		volume = json_find(json_object_get(target_of(e, m)->status, "volumes"), "uuid",
-				   uuid);
-		if (is_primary_status(volume) && !json_is(volume, "state", "stopped"))
-			return machine_node(e->from, volume, m == e->from) ||
-			       json_find(json_object_get(volume, "nodes"), "where", "");
-	}
-	return true;
-}
-
-static void add_entry(json_t *entries, const char *name, const json_t *source)
-{
-	if (!json_find(entries, "uuid", json_text(source, "uuid")))
-		json_array_append_new(entries, json_pack("{s:s, s:s}", "volume", name, "uuid",
-							 json_text(source, "uuid")));
-}
-
-static json_t *list_volumes(struct evacuation *e)
-{
-	json_t *entries = kept(json_array()), *copies, *item;
-	const struct machine *m;
+	json_t *copies, *item;
 	size_t i;
 
-	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
-		copies = from_all_pools(target_of(e, m)->status, "copies");
+	for (m = p->survey.cluster.all; m < cluster_end(&p->survey.cluster); m++) {
+		copies = from_all_pools(m->result, "copies");
 		json_array_foreach(copies, i, item)
-			if (m == e->from || json_is(item, "evacuates", tag_value(e)) ||
-			    may_have_node(e, json_text(item, "uuid")))
-				add_entry(entries, json_text(item, "volume"), item);
+			if (m == p->from || json_is(item, "evacuates", p->e.tag) ||
+			    may_have_node(p, json_text(item, "uuid")))
+				add_job(p, json_text(item, "volume"), json_text(item, "uuid"));
 	}
-	json_array_foreach(json_object_get(target_of(e, e->from)->status, "volumes"), i, item)
-		add_entry(entries, json_text(item, "name"), item);
-	return entries;
+	json_array_foreach(json_object_get(p->from->result, "volumes"), i, item)
+		add_job(p, json_text(item, "name"), json_text(item, "uuid"));
+	json_array_foreach(p->jobs, i, item)
+		json_object_set_new(item, "place",
+				    json_sprintf("[%zu/%zu]", i + 1, json_array_size(p->jobs)));
 }
 
-/* A volume that has no primary comes first, and a witness last. */
-static uint64_t copies_of(struct evacuation *e, const json_t *entry)
+/* ---- the moves ---- */
+
+static int plan_node(struct plan *p, json_t *job, json_t *changes)
 {
-	const struct machine *m;
-	const json_t *volume;
+	int volume = find_volume(p, json_text(job, "uuid")), index = 0;
+	const json_t *status = json_array_get(p->survey.statuses, (size_t)volume);
+	const json_t *node = json_node(status, json_number(job, "node"));
+	struct survey *s = &p->survey;
+	const char *name = json_text(job, "name"), *to;
+	struct decision d;
+	json_t *entry;
 
-	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
-		volume = json_find(json_object_get(target_of(e, m)->status, "volumes"), "uuid",
-				   json_text(entry, "uuid"));
-		if (is_pooled_primary(volume))
-			return json_flag(machine_node(e->from, volume, m == e->from), "witness") ?
-			       UINT64_MAX : json_number(volume, "least_copies");
-	}
-	return 0;
-}
-
-/* The volumes of a lost machine go by their copies. Else the data goes first, to fill the links. */
-static uint64_t rank_of(struct evacuation *e, const json_t *entry)
-{
-	const json_t *copies = from_all_pools(target_of(e, e->from)->status, "copies");
-
-	if (!is_readable(e, e->from))
-		return copies_of(e, entry);
-	return !json_is(json_find(copies, "uuid", json_text(entry, "uuid")), "role", "data");
-}
-
-static json_t *by_urgency(struct evacuation *e, json_t *entries)
-{
-	json_t *sorted = kept(json_array()), *copies = kept(json_array()), *entry, *own;
-	size_t i, k;
-
-	json_array_foreach(entries, i, entry) {
-		own = number_json(rank_of(e, entry));
-		for (k = i; k && (uint64_t)json_integer_value(json_array_get(copies, k - 1)) >
-				 (uint64_t)json_integer_value(own); k--)
-			;
-		json_array_insert_new(copies, k, own);
-		json_array_insert(sorted, k, entry);
-	}
-	return sorted;
-}
-
-/* Returns what the node on the machine needs. */
-static struct wish wish_of(struct evacuation *e)
-{
-	struct pooled *vol = &e->vol;
-	const struct move move = replacement_of(vol, node_on(vol, e->from), NULL);
-	struct wish wish = {
-		.bytes = move_size(&move), .witness = move.witness, .urgent = true,
-		.class = vol->class,
-		.services = json_array_size(json_object_get(vol->volume, "services")) ?
-			    SERVICES_WANTED : SERVICES_NONE,
-	};
-	const struct machine *m;
-	uint8_t *marks;
-
-	for (m = vol->cluster.all; m < vol->cluster.all + e->view.nr; m++) {
-		marks = &wish.marks[m - vol->cluster.all];
-		if (m != e->from && node_on(vol, m))
-			*marks = json_flag(node_on(vol, m), "witness") ? MARK_WITNESS : MARK_COPY;
-		*marks |= json_flag(running_on(vol, m), "client") ? MARK_CLIENT : 0;
-		*marks |= machine_has_services(m) ? MARK_SERVICES : 0;
-	}
-	return wish;
-}
-
-/* Returns the best machine that may take the node, and was not tried; or NULL. */
-static struct machine *best_target(struct evacuation *e)
-{
-	const struct wish wish = wish_of(e);
-	int best = NO_INDEX, i;
-
-	for (i = 0; i < e->view.nr; i++)
-		if (e->targets[i].allowed && !e->targets[i].tried &&
-		    !node_on(&e->vol, &e->vol.cluster.all[i]) &&
-		    (best == NO_INDEX || is_better(&e->view, &wish, i, best)))
-			best = i;
-	return best == NO_INDEX ? NULL : &e->vol.cluster.all[best];
-}
-
-/* ---- the primary ---- */
-
-/* Returns another machine with a synchronous copy, or NULL. The last primary is the best one. */
-static struct machine *next_primary(struct evacuation *e)
-{
-	struct machine *m, *found = NULL;
-	struct pooled *vol = &e->vol;
-
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
-		if (m == e->from || !json_is(export_on(vol, m), "copy", "in-sync") ||
-		    is_async_on(vol, m) || !json_is(copy_on(vol, m), "state", "ready") ||
-		    (vol->primary && !is_current(node_on(vol, m))))
-			continue;
-		if (!found || json_flag(superblock_of(copy_on(vol, m)), "runs_here"))
-			found = m;
-	}
-	return found;
-}
-
-static bool must_stay(const json_t *volume)
-{
-	return json_number(volume, "open") && !json_flag(volume, "shared") &&
-	       !json_array_size(json_object_get(volume, "services"));
-}
-
-static void report_primary(struct evacuation *e)
-{
-	json_object_set_new(e->entry, "primary", json_string(e->vol.primary->name));
-	progress(e, textf("%s is the primary now", e->vol.primary->name));
-}
-
-/* Refuses if a standby lacks the services: it may take over, and would leave them stopped. */
-static int check_services(struct evacuation *e)
-{
-	struct pooled *vol = &e->vol;
-	const json_t *units = json_object_get(vol->volume, "services");
-	const struct machine *m;
-
-	if (vol->primary != e->from || !json_array_size(units))
+	if (!node || s->volumes[volume].move.phase)
 		return 0;
-	/* A standby may just have been attached. */
-	if (reopen(vol))
-		return EXIT_REFUSED;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (json_is(running_on(vol, m), "state", "standby") &&
-		    !json_array_size(json_object_get(running_on(vol, m), "services")))
-			return refuse("the standby %s lacks the services of volume %s. %s %s %s'",
-				      m->name, vol->name,
-				      "Prepare them there, and run 'dstctl volume services",
-				      vol->name, join(units, " "));
-	return 0;
-}
-
-/* Moves the primary off the machine. Does nothing if that is not possible now. */
-static int hand_over(struct evacuation *e)
-{
-	struct pooled *vol = &e->vol;
-	struct machine *next = next_primary(e);
-
-	if (vol->primary != e->from || !next || must_stay(vol->volume) || e->dry_run)
-		return 0;
-	if (json_number(vol->volume, "failover_ms") ?
-	    stand_by(vol, next) || check_services(e) || demote_primary(vol) : restart_on(vol, next))
-		return EXIT_REFUSED;
-	report_primary(e);
-	return 0;
-}
-
-/* Only a volume that runs can get another node. The module refuses a start that is not safe. */
-static int start_stopped(struct evacuation *e)
-{
-	struct pooled *vol = &e->vol;
-	struct machine *m = next_primary(e);
-
-	if (!m && json_is(copy_on(vol, e->from), "state", "ready"))
-		m = e->from;
-	if (!m)
-		return refuse("volume %s has no primary, and no copy in sync answers. %s",
-			      vol->name, "See 'dstctl machine list'");
-	if (e->dry_run) {
-		progress(e, textf("does not run. This would try to start it on %s", m->name));
-		return 0;
-	}
-	if (start_on(vol, m))
-		return EXIT_REFUSED;
-	report_primary(e);
-	return 0;
-}
-
-/* ---- one volume ---- */
-
-static int begin_on(struct evacuation *e, struct move *move)
-{
-	struct target *target = target_of(e, move->to);
-	const char *role = move->witness ? "witness" : move->async ? "asynchronous copy" : "copy";
-	struct wish wish = wish_of(e);
-
-	target->tried = true;
-	if (check_fits(&e->vol, move->to, move_size(move) + target->planned))
-		return EXIT_REFUSED;
-	progress(e, textf("%s its %s to %s", e->dry_run ? "would move" : "moving", role,
-			  move->to->name));
-	target->planned += e->dry_run ? move_size(move) : 0;
-	move->tag = textf("evacuates=%s", tag_value(e));
-	if (!e->dry_run && move_begin(move))
-		return EXIT_REFUSED;
-	give_node(&e->view, &wish, (int)(move->to - e->vol.cluster.all));
-	return 0;
-}
-
-/* Leaves @move->to NULL if the machine has no node. */
-static int begin(struct evacuation *e, struct move *move)
-{
-	struct pooled *vol = &e->vol;
-	const json_t *node = node_on(vol, e->from);
-
-	if (!node)
-		return 0;
-	if (is_async(vol, node) && !option(&e->ctx, "to"))
-		return refuse("%s has the asynchronous copy of volume %s. %s", e->from->name,
-			      vol->name, "Name a machine at that site with --to");
-	if (!best_target(e))
-		return refuse("no known machine can take the node of volume %s. %s", vol->name,
+	while (node_in(status, index) != node)
+		index++;
+	if (json_flag(job, "async") && !option(p->e.ctx, "to"))
+		return refuse("%s has the asynchronous copy of volume %s. %s", p->from->name, name,
+			      "Name a machine at that site with --to");
+	d = plan_evacuation(&s->view, &s->volumes[volume], index, replacement_size(status, node));
+	if (d.wait)
+		return refuse("no machine can take the node of volume %s: %s. %s", name,
+			      lacks_text(&s->view, &d.wish),
 			      "With --to, name one that has a pool, and no node of this volume");
-	/* Hand over first: the old standbys have the services. If that fails, move anyway. */
-	if (hand_over(e) && reopen(vol))
-		return EXIT_REFUSED;
-	while (vol->primary && best_target(e)) {
-		*move = replacement_of(vol, node, best_target(e));
-		if (!begin_on(e, move))
-			return 0;
-		if (node_on(vol, move->to))
-			break;
-	}
-	return EXIT_REFUSED;
-}
-
-/* Returns the machine that an interrupted command has given the node to, or NULL. */
-static struct machine *find_begun(struct evacuation *e)
-{
-	const json_t *node = node_on(&e->vol, e->from), *copy;
-	bool may_have_successor = json_flag(node, "leaving") || json_flag(node, "witness");
-	struct machine *m;
-
-	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
-		copy = m != e->from && node_on(&e->vol, m) ? copy_on(&e->vol, m) : NULL;
-		if ((may_have_successor && json_is(copy, "replaces", number_of(node))) ||
-		    (!node && json_is(copy, "evacuates", tag_value(e))))
-			return m;
-	}
-	return NULL;
-}
-
-/* Healing may be moving this very node already. */
-static int settle(struct evacuation *e)
-{
-	const json_t *entry = move_of(all_settings(&e->vol.cluster), e->vol.uuid);
-	const struct machine *to = cluster_locate(&e->vol.cluster, json_text(entry, "pool"));
-	const json_t *node = node_on(&e->vol, e->from);
-	bool moved = false;
-
-	if (!entry || e->dry_run || (!node && to != e->from))
-		return 0;
-	if (settle_move(&e->vol, node, to && target_of(e, to)->allowed, &moved))
-		return EXIT_REFUSED;
-	if (moved)
-		json_object_set_new(e->entry, "to", json_string(to->name));
+	entry = edit_setting(&s->cluster, changes, textf("move:%s", json_text(job, "uuid")));
+	describe_move(entry, s, volume, &d);
+	json_object_set_new(entry, "tag", json_sprintf("evacuates=%s", p->e.tag));
+	to = s->cluster.all[d.to].name;
+	if (p->e.dry_run)
+		json_object_set_new(job, "to", json_string(to));
+	if (s->cluster.all[d.to].ssh)
+		json_array_extend(json_object_get(job, "machines"), WORDS(s->cluster.all[d.to].ssh));
+	tell_progress(&p->e, job,
+		      textf("%s its %s to %s", p->e.dry_run ? "would move" : "moving",
+			    d.wish.witness ? "witness" :
+			    json_flag(job, "async") ? "asynchronous copy" : "copy", to));
 	return 0;
 }
 
-/* Begins the move of the node, unless it has begun. With @waits, also completes it. */
-static int move_node(struct evacuation *e, bool waits)
+static bool must_move(const json_t *job)
 {
-	struct pooled *vol = &e->vol;
-	struct move move = { .vol = vol };
-
-	if (!waits && move_of(all_settings(&vol->cluster), vol->uuid))
-		return 0;
-	if (settle(e))
-		return EXIT_REFUSED;
-	move.to = find_begun(e);
-	move.old = node_on(vol, e->from);
-	if (!move.to && begin(e, &move))
-		return EXIT_REFUSED;
-	if (!move.to)
-		return 0;
-	json_object_set_new(e->entry, "to", json_string(move.to->name));
-	if (e->dry_run || !waits)
-		return 0;
-	return move_complete(&move) || report_departures(vol) ||
-	       machine_run(&vol->cluster, move.to,
-			   WORDS("copy", "set", vol->copy, "--tag=evacuates=-"));
+	return !json_flag(job, "failed") && json_is_integer(json_object_get(job, "node"));
 }
 
-/* After its node has moved, ends the machine's role as primary or standby. */
-static int detach(struct evacuation *e)
+/* The volumes with the fewest copies choose first, because the room may not suffice for all. */
+static int plan_nodes(struct plan *p, const json_t *jobs)
 {
-	struct pooled *vol = &e->vol;
-	const json_t *there = running_on(vol, e->from);
-
-	if (must_stay(there) || (json_flag(there, "shared") && json_number(there, "open")))
-		return refuse_with(EBUSY, "volume %s is in use on %s. %s", vol->name, e->from->name,
-				   "End that use, and repeat the command");
-	if (e->dry_run && vol->primary == e->from)
-		progress(e, "would get another primary");
-	if (e->dry_run || hand_over(e))
-		return !e->dry_run;
-	if (vol->primary == e->from)
-		return refuse("no other machine can run volume %s now. See 'dstctl status' on %s",
-			      vol->name, e->from->name);
-	if (running_on(vol, e->from) &&
-	    machine_run(&vol->cluster, e->from, WORDS("volume", "stop", vol->name)))
-		return EXIT_REFUSED;
-	return json_object_get(e->from->view, "volume") && save_on(vol, e->from, NULL);
-}
-
-static int check_nothing_left(struct evacuation *e)
-{
-	struct pooled *vol = &e->vol;
-	const json_t *lost = json_find(json_object_get(vol->volume, "nodes"), "where", "");
-
-	if (json_object_get(e->entry, "to"))
-		return 0;
-	if (lost && why_unusable(e->from))
-		return refuse("node %s of volume %s has no address. If it was on %s, run '%s'",
-			      number_of(lost), vol->name, e->from->name,
-			      textf("dstctl node replace %s %s --on MACHINE", vol->name,
-				    number_of(lost)));
-	if (copy_on(vol, e->from) &&
-	    !has_word(pending_pools(&vol->cluster, NOTE_DEPARTURE, vol->uuid), e->from->pool))
-		return refuse("the copy %s on %s is not a node, and may have other data. %s",
-			      vol->copy, e->from->name, "See 'dstctl status' there");
-	return 0;
-}
-
-/* Returns false if a volume without a primary has nothing to do with the machine. */
-static bool is_concerned(struct evacuation *e)
-{
-	struct pooled *vol = &e->vol;
-	const json_t *latest = latest_superblock(&vol->cluster, vol->uuid), *node;
-	const struct machine *m;
+	json_t *changes = kept(json_object()), *job;
+	uint64_t copies;
 	size_t i;
 
-	for_each_node(latest, i, node)
-		if (*json_text(node, "where") &&
-		    cluster_locate(&vol->cluster, json_text(node, "where")) == e->from)
-			return true;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (*json_text(export_on(vol, m), "primary") &&
-		    cluster_locate(&vol->cluster,
-				   json_text(export_on(vol, m), "primary")) == e->from)
-			return true;
-	return copy_on(vol, e->from) || running_on(vol, e->from);
+	for (copies = 0; copies <= MAX_MACHINES; copies++)
+		json_array_foreach(jobs, i, job)
+			if (must_move(job) && json_number(job, "copies") == copies &&
+			    plan_node(p, job, changes))
+				json_object_set(job, "failed", json_true());
+	return !p->e.dry_run && json_object_size(changes) &&
+	       store_settings(&p->survey.cluster, changes);
 }
 
-/* Works on entry @i. Unless it @waits, this only begins the move of the node. */
-static int evacuate_volume(struct evacuation *e, const json_t *entries, size_t i, bool waits)
+static json_t *without_failed(const json_t *jobs)
 {
-	struct pooled *vol = &e->vol;
-	const struct machine *m;
+	json_t *left = kept(json_array()), *job;
+	size_t i;
 
-	e->entry = json_array_get(entries, i);
-	e->ctx.args[0] = (char *)json_text(e->entry, "volume");
-	e->place = textf("[%zu/%zu]", i + 1, json_array_size(entries));
-	vol->uuid = json_text(e->entry, "uuid");
-	if (pooled_open_settled(vol, &e->ctx, NULL))
-		return EXIT_REFUSED;
-	if (!vol->primary && !is_concerned(e))
-		return 0;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		target_of(e, m)->tried = false;
-	if (pooled_find_copy(vol) || (!vol->primary && start_stopped(e)))
-		return EXIT_REFUSED;
-	return vol->primary && (check_services(e) || move_node(e, waits) ||
-				(waits && (detach(e) || check_nothing_left(e))));
+	json_array_foreach(jobs, i, job)
+		if (!json_flag(job, "failed"))
+			json_array_append(left, job);
+	return left;
 }
 
-/* Returns how many volumes may copy at once. */
-static size_t count_slots(struct evacuation *e)
+/* Returns the jobs whose node is still there, because its new machine has refused it. */
+static json_t *for_next_pass(struct plan *p, const json_t *jobs)
 {
-	size_t targets = 0;
-	int i;
+	json_t *left = kept(json_array()), *job;
+	size_t i;
 
-	for (i = 0; i < e->view.nr; i++)
-		targets += e->targets[i].allowed;
-	return targets * MAX_REBUILDS;
-}
-
-/* While one volume is awaited, the next ones copy already. Returns the names of those that fail. */
-static json_t *evacuate_all(struct evacuation *e, const json_t *entries)
-{
-	size_t nr = json_array_size(entries), begun = 0, i;
-	json_t *left = kept(json_array()), *entry;
-
-	json_array_foreach(entries, i, entry) {
-		for (; !e->dry_run && nr > 1 && begun < nr && begun < i + count_slots(e); begun++)
-			if (evacuate_volume(e, entries, begun, false))
-				json_object_set(e->entry, "moved", json_false());
-		if (!json_object_get(entry, "moved"))
-			json_object_set(entry, "moved",
-					json_boolean(!evacuate_volume(e, entries, i, true)));
-		if (!json_flag(entry, "moved"))
-			json_array_extend(left, WORDS(json_text(entry, "volume")));
+	json_array_foreach(jobs, i, job) {
+		if (p->e.dry_run || !must_move(job))
+			continue;
+		note_refusal(p->memory, json_text(job, "uuid"), json_text(job, "refused_by"));
+		json_array_append(left, job);
 	}
 	return left;
 }
 
-/* Otherwise its empty pool would be the first choice for each new node. */
-static int mark_evacuated(struct evacuation *e)
+static int run_jobs(struct plan *p, const json_t *jobs, int (*work)(void *arg, json_t *job))
 {
-	struct cluster *cluster = &e->vol.cluster;
-	json_t *changes = kept(json_object());
+	const json_t *sorted = in_turn(without_failed(jobs), all_settings(&p->survey.cluster));
+	struct crew crew = { .work = work, .arg = &p->e };
 
-	if (e->dry_run || !*e->from->pool)
-		return 0;
-	json_object_set(edit_setting(cluster, changes, machine_setting_id(cluster, e->from)),
-			"evacuated", json_true());
-	return store_settings(cluster, changes);
+	survey_end(&p->survey);
+	crew_run(&crew, sorted);
+	return look(p);
+}
+
+static int evacuate_all(struct plan *p)
+{
+	json_t *jobs = p->jobs, *job;
+	int passes;
+	size_t i;
+
+	if (run_jobs(p, jobs, prepare_evacuation))
+		return EXIT_REFUSED;
+	for (passes = 0; json_array_size(jobs) && passes < p->survey.view.nr; passes++) {
+		if (plan_nodes(p, jobs) || run_jobs(p, jobs, complete_evacuation))
+			return EXIT_REFUSED;
+		jobs = for_next_pass(p, jobs);
+	}
+	json_array_foreach(jobs, i, job)
+		json_object_set(job, "failed", json_true());
+	return 0;
 }
 
 /* ---- the result ---- */
 
 /* Adds the snapshots of a machine to @all. Those of other machines are counted in "others". */
-static void count_snapshots(struct evacuation *e, const struct machine *machine, json_t *all)
+static void count_snapshots(struct plan *p, const struct machine *machine, json_t *all)
 {
 	json_t *lv, *first;
 	size_t i;
@@ -575,80 +261,91 @@ static void count_snapshots(struct evacuation *e, const struct machine *machine,
 			continue;
 		first = json_object_get(all, json_text(lv, "name")) ?: lv;
 		json_object_set(all, json_text(lv, "name"), first);
-		if (machine != e->from)
+		if (machine != p->from)
 			json_object_set_new(first, "others",
 					    number_json(json_number(first, "others") + 1));
-		if (machine == e->from || (!is_readable(e, e->from) && *e->from->pool &&
-					   strstr(json_text(lv, "pools"), e->from->pool)))
+		if (machine == p->from || (!p->is_readable && *p->from->pool &&
+					   strstr(json_text(lv, "pools"), p->from->pool)))
 			json_object_set(first, "there", json_true());
 	}
 }
 
 /* Returns the snapshots that no other machine has, or of which they have too few shards. */
-static json_t *lone_snapshots(struct evacuation *e, bool *complete)
+static json_t *lone_snapshots(struct plan *p, bool *complete)
 {
 	json_t *all = kept(json_object()), *lone = kept(json_array()), *lv;
-	struct cluster *cluster = &e->vol.cluster;
+	struct cluster *cluster = &p->survey.cluster;
 	struct machine *m;
 	const char *name;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		m->result = NULL;
-		if (readable_pools(e, m) && !m->away)
+		if (readable_pools(m))
 			machine_ask(m, WORDS("pool", "show"));
+		m->result = NULL;
 	}
 	cluster_wait(cluster);
 	for (m = cluster->all; m < cluster_end(cluster); m++)
-		count_snapshots(e, m, all);
+		count_snapshots(p, m, all);
 	json_object_foreach(all, name, lv)
 		if (json_flag(lv, "there") &&
 		    json_number(lv, "others") < (lvm_number(lv, "data_shards") ?: 1))
 			json_array_extend(lone, WORDS(textf("%s@%s", json_text(lv, "volume"),
 							    json_text(lv, "snapshot"))));
-	*complete = json_object_get(e->from->result, "snapshots") && is_readable(e, e->from);
+	*complete = json_object_get(p->from->result, "snapshots") && p->is_readable;
 	return lone;
 }
 
-static int report(struct evacuation *e, json_t *entries, const json_t *left)
+static json_t *result_of(const json_t *job)
 {
-	const char *name = e->from->name;
+	return json_pack("{s:s, s:s, s:b, s:O*, s:O*}", "volume", json_text(job, "name"), "uuid",
+			 json_text(job, "uuid"), "moved", !json_flag(job, "failed"), "to",
+			 json_object_get(job, "to"), "primary", json_object_get(job, "primary"));
+}
+
+static int report(struct plan *p)
+{
+	json_t *entries = kept(json_array()), *left = kept(json_array()), *job;
+	const char *name = p->from->name;
 	bool complete;
-	json_t *lone = lone_snapshots(e, &complete);
+	json_t *lone = lone_snapshots(p, &complete);
 	size_t i;
 
+	json_array_foreach(p->jobs, i, job) {
+		json_array_append_new(entries, result_of(job));
+		if (json_flag(job, "failed"))
+			json_array_extend(left, WORDS(json_text(job, "name")));
+	}
 	if (!complete)
 		warn("warning: can't read the pool of %s. %s", name,
 		     "Volumes and snapshots that only it has are not known here");
-	if (e->ctx.json)
+	if (p->e.ctx->json)
 		print_json(json_pack("{s:s, s:b, s:O, s:O, s:b}", "machine", name, "dry_run",
-				     e->dry_run, "volumes", entries, "lone_snapshots", lone,
+				     p->e.dry_run, "volumes", entries, "lone_snapshots", lone,
 				     "pool_read", complete));
 	else if (json_array_size(lone))
 		printf("These snapshots exist only on %s. To keep one, back it up or clone it:\n",
 		       name);
-	for (i = 0; !e->ctx.json && word_at(lone, i); i++)
+	for (i = 0; !p->e.ctx->json && word_at(lone, i); i++)
 		printf("  %s\n", word_at(lone, i));
 	if (json_array_size(left))
-		return refuse("these volumes %s %s: %s", e->dry_run ? "would need" : "still need",
+		return refuse("these volumes %s %s: %s", p->e.dry_run ? "would need" : "still need",
 			      name, join(left, ", "));
-	if (!e->ctx.json)
-		puts(e->dry_run ? "Nothing was changed" :
+	if (!p->e.ctx->json)
+		puts(p->e.dry_run ? "Nothing was changed" :
 		     textf("No %svolume needs %s any more", complete ? "" : "known ", name));
 	return 0;
 }
 
 int machine_evacuate(struct context *ctx)
 {
-	static struct evacuation e;
-	static char *args[2];
-	json_t *entries;
+	static struct plan p;
 
-	e.ctx = *ctx;
-	e.ctx.args = args;
-	e.dry_run = option(ctx, "dry-run");
-	if (inventory(&e, ctx->args[0]))
+	p.e = (struct evacuation){ .ctx = ctx, .dry_run = option(ctx, "dry-run") };
+	p.jobs = kept(json_array());
+	p.memory = kept(json_pack("{s:{}}", "refusals"));
+	if (look(&p))
 		return EXIT_REFUSED;
-	entries = by_urgency(&e, list_volumes(&e));
-	mark_evacuated(&e);
-	return report(&e, entries, evacuate_all(&e, entries));
+	list_volumes(&p);
+	mark_evacuated(&p);
+	return evacuate_all(&p) || report(&p);
 }

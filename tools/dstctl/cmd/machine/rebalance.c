@@ -4,7 +4,6 @@
  * The plan is in the shared settings, so the timers complete the copies after an interruption.
  */
 #include <errno.h>
-#include <string.h>
 
 #include "cluster/journal.h"
 #include "cmd/pooled.h"
@@ -63,55 +62,31 @@ static int plan_copies(struct rebalance *r)
 	return store_settings(&s->cluster, changes);
 }
 
-static void advance(struct rebalance *r, json_t *move, bool waits)
+static int move_copy(void *rebalance, json_t *job)
 {
+	const struct rebalance *r = rebalance;
 	struct outcome outcome = { .quiet = r->ctx->json };
-	bool failed = converge_volume(r->ctx, move, &outcome, waits) || outcome.refusal;
+	static struct pooled vol;
+	int status = open_job(&vol, r->ctx, job) || await_move(&vol, &outcome);
 
-	json_object_set(move, "begun", json_boolean(outcome.wait != WAIT_SLOT));
-	if (failed && !has_word(r->failed, json_text(move, "name")))
-		json_array_extend(r->failed, WORDS(json_text(move, "name")));
-}
-
-static size_t count_begun(const struct rebalance *r, size_t first, const char *to)
-{
-	size_t count = 0, i;
-
-	for (i = first; i < json_array_size(r->copies); i++)
-		count += json_flag(json_array_get(r->copies, i), "begun") &&
-			 json_is(json_array_get(r->copies, i), "to", to);
-	return count;
-}
-
-/* Moves get their turn in the order of their uuids: see is_its_turn(). */
-static json_t *in_turn(const json_t *moves)
-{
-	json_t *sorted = kept(json_array()), *move;
-	size_t i, k;
-
-	json_array_foreach(moves, i, move) {
-		for (k = 0; k < i && strcmp(json_text(json_array_get(sorted, k), "uuid"),
-					    json_text(move, "uuid")) < 0; k++)
-			;
-		json_array_insert(sorted, k, move);
-	}
-	return sorted;
+	cluster_close(&vol.cluster);
+	return status || outcome.refusal;
 }
 
 static void move_copies(struct rebalance *r)
 {
-	json_t *move, *later;
-	size_t i, k;
+	json_t *jobs = in_turn(kept(json_deep_copy(r->copies)), all_settings(&r->survey.cluster));
+	struct crew crew = { .work = move_copy, .arg = r };
+	json_t *job;
+	size_t i;
 
-	r->copies = in_turn(r->copies);
-	json_array_foreach(r->copies, i, move) {
-		for (k = i; (later = json_array_get(r->copies, k)); k++)
-			if (!json_flag(later, "begun") &&
-			    count_begun(r, i, json_text(later, "to")) < MAX_REBUILDS)
-				advance(r, later, false);
-		advance(r, move, true);
-		json_object_del(move, "begun");
-	}
+	json_array_foreach(jobs, i, job)
+		json_object_set(job, "machines", machines_of(&r->survey, json_text(job, "uuid")));
+	survey_end(&r->survey);
+	crew_run(&crew, jobs);
+	json_array_foreach(jobs, i, job)
+		if (json_flag(job, "failed"))
+			json_array_extend(r->failed, WORDS(json_text(job, "name")));
 }
 
 static void move_primary(struct rebalance *r, int volume, int to)
@@ -175,7 +150,6 @@ static int run_pass(struct rebalance *r)
 	if (look(r) || plan_copies(r))
 		return EXIT_REFUSED;
 	if (!option(r->ctx, "dry-run") && json_array_size(r->copies)) {
-		survey_end(&r->survey);
 		move_copies(r);
 		if (survey_take(&r->survey, NULL))
 			return EXIT_REFUSED;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl node add --on, node replace --on, and node remove in pools. move_node.c has the steps. The
- * tag "replaces" and a note remember the request for a repetition.
+ * dstctl node add --on, node replace --on, and node remove in pools. See cluster/order.c. The tag
+ * "replaces" and a note let a repeated command know that the work was its own.
  */
 #include <unistd.h>
 
@@ -86,9 +86,9 @@ static int change_role(const struct move *move, const json_t *there)
 		     vol->name, move->to->name);
 	if (remove_node(vol, there, true))
 		return EXIT_REFUSED;
-	if (!move_begin(move))
+	if (!order_begin(move))
 		return 0;
-	if (!move->witness && vol->primary && !move_begin(&back) && !move_complete(&back))
+	if (!move->witness && vol->primary && !order_begin(&back) && !order_complete(&back))
 		return refuse("%s is a witness of volume %s again", move->to->name, vol->name);
 	return refuse("volume %s may lack the vote of %s now. Repeat the command", vol->name,
 		      move->to->name);
@@ -129,7 +129,7 @@ static int begin_addition(struct move *move)
 		return change_role(move, there);
 	if (there && json_is(copy_on(move->vol, move->to), "replaces", "none"))
 		return 0;
-	return move_begin(move);
+	return order_begin(move);
 }
 
 /*
@@ -166,7 +166,7 @@ static int begin_replacement(struct move *move, uint64_t number)
 	if (!node)
 		return refuse_number(vol);
 	*move = replacement_of(vol, node, move->to);
-	return move_begin(move);
+	return order_begin(move);
 }
 
 /* A command that is sure to fail must not cost the volume a rebuild that runs. */
@@ -178,7 +178,8 @@ static int make_way(struct move *move, uint64_t number, bool *moved)
 	uint64_t size = json_flag(node, "witness") ? 0 : json_number(node, "size");
 
 	*moved = false;
-	if (!entry)
+	if (!entry || (json_is(entry, "cause", "order") && json_is(entry, "pool", move->to->pool) &&
+		       json_is(copy_on(vol, move->to), "replaces", vol->ctx->args[1] ?: "none")))
 		return 0;
 	if (vol->ctx->args[1] && !node)
 		return refuse_number(vol);
@@ -206,7 +207,7 @@ int pooled_replace(struct context *ctx)
 	if (make_way(&move, number, &moved))
 		return EXIT_REFUSED;
 	if (!moved && ((ctx->args[1] ? begin_replacement(&move, number) : begin_addition(&move)) ||
-		       move_complete(&move)))
+		       order_complete(&move)))
 		return EXIT_REFUSED;
 	if (ctx->args[1] && report_rest(&vol))
 		return EXIT_REFUSED;

@@ -307,7 +307,7 @@ static int make_nodes(struct failback *f)
 			printf("%s: making the %s on %s\n", vol->name,
 			       move.witness ? "witness" : "copy", move.to->name);
 		fflush(stdout);
-		if ((!superblock_of(copy) && move_begin(&move)) || move_complete(&move))
+		if ((!superblock_of(copy) && order_begin(&move)) || order_complete(&move))
 			return EXIT_REFUSED;
 	}
 	return 0;
@@ -369,13 +369,13 @@ static int restore_roles(struct failback *f, json_t *standbys)
 
 	for (i = 0; word_at(f->on, i); i++) {
 		move.to = cluster_find(&vol->cluster, word_at(f->on, i));
-		if (move_complete(&move))
+		if (order_complete(&move))
 			return EXIT_REFUSED;
 		if (move.to != vol->primary && json_number(vol->volume, "failover_ms"))
 			json_array_extend(standbys, WORDS(move.to->name));
 	}
 	move.to = vol->cluster.all;
-	return move_complete(&move);
+	return order_complete(&move);
 }
 
 static int bring_back(struct failback *f, const struct context *ctx)
