@@ -542,6 +542,15 @@ static const struct option_def copy_create_options[] = {
 	{ 0 },
 };
 
+static const struct option_def copy_size_options[] = {
+	{ .name = "size", .arg = "SIZE", .help = "of the volume" },
+	{ .name = "room", .arg = "SIZE",
+	  .help = "in place of --size: take the largest volume whose copy fits into this" },
+	{ .name = "max-size", .arg = "SIZE", .help = "as for 'volume create'" },
+	{ .name = "copies", .arg = "NUMBER", .help = "1 to 16 (default 2)" },
+	{ 0 },
+};
+
 static const struct option_def copy_grow_options[] = {
 	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
 	{ .name = "max-size", .arg = "SIZE", .help = copy_max_help },
@@ -791,6 +800,8 @@ const struct command all_commands[] = {
 	  machine_forget },
 	{ "copy", "create", "VOL", 1, 1, "make an empty copy in the pool, and export it",
 	  copy_create_options, copy_create },
+	{ "copy", "size", "", 0, 0, "show the room and the witnesses that a mirror would need",
+	  copy_size_options, copy_show_size },
 	{ "copy", "grow", "COPY", 1, 1, "enlarge a copy in the pool", copy_grow_options,
 	  copy_grow },
 	{ "copy", "shrink", "COPY", 1, 1, "give the unused end of a copy back to the pool",

@@ -9,6 +9,8 @@
 #include "cmd/config/config.h"
 #include "pool/snapshot.h"
 
+#define MAX_COPIES	16
+
 int pool_create(struct context *ctx);
 int pool_add(struct context *ctx);
 int pool_replace(struct context *ctx);
@@ -16,6 +18,7 @@ int pool_remove(struct context *ctx);
 int pool_list(struct context *ctx);
 int pool_show(struct context *ctx);
 int copy_create(struct context *ctx);
+int copy_show_size(struct context *ctx);
 int copy_grow(struct context *ctx);
 int copy_shrink(struct context *ctx);
 int copy_move(struct context *ctx);

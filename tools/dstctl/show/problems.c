@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "show/show.h"
+#include "show/votes.h"
 
 #define SECTOR_LIST "'dstctl map'"
 
@@ -91,7 +92,7 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 		}
 		add_problem(problems, code, "%u of %u %s. Requests %s until more nodes are back",
 			    volume->votes, volume->nr_votes,
-			    2 * volume->votes < volume->nr_votes ? "votes" :
+			    !are_enough_votes(volume->votes, volume->nr_votes) ? "votes" :
 			    "nodes are there, but the nodes of a machine share one vote",
 			    wait_or_fail(volume));
 		break;

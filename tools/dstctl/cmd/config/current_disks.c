@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "cmd/config/config.h"
+#include "show/votes.h"
 
 static const char *note_path(const char *volume, char path[static PATH_MAX])
 {
@@ -115,7 +116,7 @@ bool are_current_half(const char *volume, const struct scan *scan)
 {
 	char path[PATH_MAX];
 	json_t *note = load_json(note_path(volume, path));
-	bool current = scan->nr && 2 * scan->nr >= newest_super(scan)->label.record.nr;
+	bool current = scan->nr && are_enough_votes(scan->nr, newest_super(scan)->label.record.nr);
 	size_t i;
 
 	for (i = 0; current && i < scan->nr; i++)

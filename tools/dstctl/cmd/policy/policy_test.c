@@ -11,6 +11,7 @@
 #include "cmd/cmd.h"
 #include "dst_disk.h"
 #include "dst_policy.h"
+#include "show/votes.h"
 #include "size.h"
 
 /**
@@ -174,20 +175,21 @@ static json_t *node_report(const struct dst_trial_node_opts *given,
 static json_t *survival_report(const struct test *test, const struct dst_trial_info *info)
 {
 	uint32_t lost = info->copies - (info->data_shards ?: 1);
-	uint32_t zone = largest_zone(test), votes = 0, spare, i;
+	uint32_t zone = largest_zone(test), votes = 0, may_go, spare, i;
 	bool machines = false;
 
 	for (i = 0; i < test->nr_nodes; i++) {
 		votes += votes_of(test, i);
 		machines |= test->nodes[i].machine;
 	}
-	spare = count_spare_nodes(test, votes / 2);
+	may_go = (uint32_t)spare_votes(votes);
+	spare = count_spare_nodes(test, may_go);
 	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "data_nodes", number_json(lost),
 			 "service_nodes", number_json(lost < spare ? lost : spare), "data_machine",
 			 machines ? json_boolean(!info->single_machine) : json_null(), "data_zone",
 			 zone ? json_boolean(lost && !info->single_zone) : json_null(),
 			 "service_zone",
-			 zone ? json_boolean(lost && !info->single_zone && zone <= votes / 2) :
+			 zone ? json_boolean(lost && !info->single_zone && zone <= may_go) :
 				json_null());
 }
 

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "cmd/pooled.h"
+#include "show/votes.h"
 
 #define DEFAULT_FAILOVER	"15"
-#define MAX_COPIES		16
 
 /**
  * struct request - a volume that needs machines
@@ -92,7 +92,7 @@ static int fit_to_cluster(struct request *r)
 		     "'dstctl machine add' adds machines, and 'dstctl node add' copies");
 		p->copies = 1;
 	}
-	may_fail = r->data ? (int)r->parity : p->copies / 2;
+	may_fail = (int)(r->data ? r->parity : spare_votes((uint64_t)p->copies));
 	p->witnesses = witnesses_for(p->copies, may_fail);
 	if (hosts == 2 && p->copies == 2) {
 		p->witnesses = 0;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/pooled.h"
+#include "show/votes.h"
 
 #define STANDBY_MS	3000
 #define SMALL_LIMIT	(dstb_geometry_default_limit(0) << 9)
@@ -134,7 +135,7 @@ static int take_options(const struct context *ctx, struct creation *c)
 		return EXIT_USAGE;
 	if (option(ctx, "async-on") && strcmp(option(ctx, "policy") ?: "sites", "sites"))
 		return usage_error(ctx, "--async-on needs the policy sites. Leave --policy out");
-	if (2 * (c->nr_data - c->nr_sync) > c->nr)
+	if (c->nr_data - c->nr_sync > spare_votes(c->nr))
 		return usage_error(ctx, "writes would wait for the votes of --async-on. %s",
 				   "Add a machine to --on, or --witness-on");
 	if (option(ctx, "failover") && c->nr < 3)

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "cmd/snapshot/snapshots.h"
+#include "show/votes.h"
 
 static int check_unused(struct pooled *vol)
 {
@@ -183,7 +184,7 @@ static void note_last_term(struct pooled *vol, json_t *note)
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		seen += !!superblock_of(copy_on(vol, m));
 	if (!(has_final_data(vol, latest) || (vol->primary && health_of(vol->volume) != DOWN)) ||
-	    2 * seen < json_array_size(json_object_get(latest, "nodes")))
+	    !are_enough_votes(seen, json_array_size(json_object_get(latest, "nodes"))))
 		return;
 	json_object_set(note, "term", json_object_get(latest, "term"));
 	json_object_set(note, "timeline", json_object_get(latest, "timeline"));
