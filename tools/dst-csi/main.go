@@ -30,6 +30,7 @@ import (
 	"dst.internal/csi/agent"
 	"dst.internal/csi/api"
 	"dst.internal/csi/control"
+	"dst.internal/csi/dstctl"
 	"dst.internal/csi/rpc"
 )
 
@@ -94,6 +95,9 @@ func runAgent(ctx context.Context, flags *flag.FlagSet) error {
 	if err != nil || *onlyPrepare {
 		return err
 	}
+	if api.Witnesses, err = dstctl.Witnesses(api.MaxCopies); err != nil {
+		return err
+	}
 	mgr, err := manager.New(cluster, manager.Options{Scheme: api.Scheme(), Metrics: metrics.Options{BindAddress: *address}})
 	if err != nil {
 		return err
@@ -126,6 +130,9 @@ func runController(ctx context.Context, flags *flag.FlagSet) error {
 	}
 	if c.RebuildAfter < time.Minute {
 		return fmt.Errorf("--rebuild-after: %v is less than a reboot takes. Give 1m or more", c.RebuildAfter)
+	}
+	if api.Witnesses, err = dstctl.Witnesses(api.MaxCopies); err != nil {
+		return err
 	}
 	own := cache.ByObject{Namespaces: map[string]cache.Config{c.Namespace: {}}}
 	mgr, err := manager.New(cluster, manager.Options{

@@ -33,7 +33,7 @@ func tagsOf(i *api.Identity) map[string]string {
 func identityOf(lv dstctl.Copy) api.Identity {
 	return api.Identity{
 		Request: lv.Text("pv"), UUID: lv.Text("uuid"), Size: lv.Number("bytes"), MaxSize: lv.Number("max_size"),
-		Copies: int(min(max(lv.Number("copies"), 1), 3)), Shared: lv.Text("shared") == "true",
+		Copies: int(min(max(lv.Number("copies"), 1), api.MaxCopies)), Shared: lv.Text("shared") == "true",
 		BlockSize: lv.Number("block_size"), Pool: lv.Text("pool"), ZoneKey: lv.Text("zone_key"), Time: lv.Number("made"),
 		PoolClass: lv.Text("pool_class"),
 		Claim: api.Claim{Namespace: lv.Text("namespace"), Name: lv.Text("claim"), Class: lv.Text("class"),

@@ -56,6 +56,9 @@ type VolumeSpec struct {
 	Destroy bool `json:"destroy,omitempty"`
 }
 
+// MaxCopies is the largest value of Identity.Copies.
+const MaxCopies = 3
+
 // Identity is the part of a spec that each copy has in its tags.
 type Identity struct {
 	// Request is the name that CreateVolume was given, which is the name of the PersistentVolume.
@@ -252,10 +255,14 @@ func (v *DstVolume) Wants(machine string) bool {
 	return replica != nil && replica.Phase == Wanted
 }
 
+// Witnesses has the number of witnesses for each number of copies. The agent and the controller
+// get it from dstctl when they start.
+var Witnesses []int
+
 // Count returns the number of witnesses, or of copies, that the volume is to have.
 func (i *Identity) Count(witness bool) int {
 	if witness {
-		return 1 - i.Copies%2
+		return Witnesses[i.Copies]
 	}
 	return i.Copies
 }

@@ -4,14 +4,19 @@ package control
 
 import (
 	"cmp"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
 )
 
-// The controller's decisions are methods of cluster. They do no I/O, so unit tests can run them.
+// The controller's decisions are methods of cluster. They only ask dstctl for sizes, and do no other I/O,
+// so unit tests can run them.
+
+const beyondAnyPool = 1 << 52 // bytes
 
 // machine is what the controller knows about a machine.
 type machine struct {
@@ -64,15 +69,31 @@ func (c *cluster) volume(name string) *api.DstVolume {
 	return nil
 }
 
-// footprint returns an upper estimate of the bytes that a replica takes from its pool. The pool checks
-// the exact size when it creates the replica.
-func footprint(size int64, witness bool) int64 {
-	metadata := 72<<20 + size/512
-	if witness {
-		return metadata
+// footprint returns the bytes that a replica takes from its pool, if its volume has this size. Without
+// an answer from dstctl, the replica fits nowhere.
+func footprint(size, maxSize int64, witness bool) int64 {
+	needs, err := dstctl.NeedsOf(size, maxSize)
+	switch {
+	case err != nil:
+		slog.Warn("can't get the size of a replica", "size", size, "error", err)
+		return beyondAnyPool
+	case witness:
+		return needs.WitnessBytes
 	}
-	return size + metadata
+	return needs.CopyBytes
 }
+
+// growth returns the bytes that a copy takes from its pool when its volume grows.
+func growth(from, to, maxSize int64) int64 {
+	bytes := footprint(to, maxSize, false)
+	if old := footprint(from, maxSize, false); old != beyondAnyPool {
+		return bytes - old
+	}
+	return bytes
+}
+
+// maxSizeFor returns the size to which a new volume can grow.
+func maxSizeFor(size int64) int64 { return max(leastMaxSize, 8*min(size, 1<<50)) }
 
 // free returns the bytes that the pools of a class can take. ok is false if the machine lacks that class.
 func (m *machine) free(class string) (bytes int64, ok bool) {
@@ -98,9 +119,9 @@ func (c *cluster) room(class string) map[string]int64 {
 			case v.Spec.Destroy || replica.Phase != api.Wanted:
 			case class != "" && v.Spec.PoolClass != "" && v.Spec.PoolClass != class:
 			case has.Address == "":
-				room[replica.Machine] -= footprint(v.Spec.Size, replica.Witness)
-			case !replica.Witness:
-				room[replica.Machine] -= max(v.Spec.Size-has.Size, 0)
+				room[replica.Machine] -= footprint(v.Spec.Size, v.Spec.MaxSize, replica.Witness)
+			case !replica.Witness && has.Size < v.Spec.Size:
+				room[replica.Machine] -= growth(has.Size, v.Spec.Size, v.Spec.MaxSize)
 			}
 		}
 	}
@@ -138,8 +159,9 @@ func (c *cluster) chooseMachine(spec *api.VolumeSpec, witness bool, preferred st
 		used[replica.Machine] = true
 		zones[c.machine(replica.Machine).labels[spec.ZoneKey]] += boolToInt(replica.Phase == api.Wanted)
 	}
+	needed := footprint(spec.Size, spec.MaxSize, witness)
 	hosts := slices.DeleteFunc(c.hosts(spec.Pool, class), func(m *machine) bool {
-		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name)) ||
+		return used[m.name] || room[m.name] < needed || (allowed != nil && !allowed(m.name)) ||
 			(!witness && spec.BlockSize > 0 && m.BlockSize > spec.BlockSize)
 	})
 	if len(hosts) == 0 {
@@ -182,16 +204,15 @@ func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
 }
 
 // capacity returns the size of the largest volume that can be placed.
-func (c *cluster) capacity(class api.Identity) int64 {
+func (c *cluster) capacity(class api.Identity) (int64, error) {
 	room, free := c.room(class.PoolClass), []int64{}
 	for _, m := range c.hosts(class.Pool, class.PoolClass) {
 		free = append(free, room[m.name])
 	}
 	slices.SortFunc(free, func(x, y int64) int { return cmp.Compare(y, x) })
 	copies := c.leastCopies(&class)
-	if len(free) < copies {
-		return 0
+	if len(free) < copies || free[copies-1] <= 0 {
+		return 0, nil
 	}
-	size := free[copies-1] - footprint(free[copies-1], true)
-	return max(size, 0) >> 20 << 20
+	return dstctl.LargestVolume(free[copies-1], maxSizeFor(free[copies-1]))
 }

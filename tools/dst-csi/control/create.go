@@ -194,7 +194,7 @@ func (c *cluster) completeSpec(spec *api.VolumeSpec, r *csi.CreateVolumeRequest,
 		return err
 	}
 	spec.UUID, spec.Time = string(uuid.NewUUID()), c.now.Unix()
-	spec.MaxSize = max(leastMaxSize, 8*min(spec.Size, 1<<50))
+	spec.MaxSize = maxSizeFor(spec.Size)
 	if source != nil {
 		if err := c.placeCloned(spec, source, preferred); err != nil {
 			return err
@@ -202,9 +202,13 @@ func (c *cluster) completeSpec(spec *api.VolumeSpec, r *csi.CreateVolumeRequest,
 		spec.Source.Origin = originOf(r)
 	}
 	if !c.place(spec, preferred) {
+		largest, err := c.capacity(spec.Identity)
+		if err != nil {
+			return err
+		}
 		return status.Errorf(codes.ResourceExhausted,
 			"%d machines need a pool with room for %s. The largest volume that fits has %s. See 'kubectl get dstmachines'",
-			c.leastCopies(&spec.Identity), quantity(spec.Size), quantity(c.capacity(spec.Identity)))
+			c.leastCopies(&spec.Identity), quantity(spec.Size), quantity(largest))
 	}
 	if source == nil {
 		spec.BlockSize = c.blockSize(spec)

@@ -127,8 +127,8 @@ func recoverClaim(ctx context.Context, c client.Client, v *api.DstVolume, out io
 	err = errors.Join(client.IgnoreAlreadyExists(c.Create(ctx, &core.Namespace{Name: claim.Namespace})),
 		client.IgnoreAlreadyExists(c.Create(ctx, claim)))
 	if err == nil {
-		fmt.Fprintf(out, "%s: back, %s, with %d of its %d replicas\n", claimName(v), quantity(v.Spec.Size),
-			len(v.Spec.Replicas), v.Spec.Count(false)+v.Spec.Count(true))
+		fmt.Fprintf(out, "%s: back, %s, with %d of its %d copies\n", claimName(v), quantity(v.Spec.Size),
+			countWanted(v.Spec.Replicas, false), v.Spec.Copies)
 	}
 	return err
 }

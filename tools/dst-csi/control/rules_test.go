@@ -5,12 +5,24 @@ package control
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
 
 	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
 )
+
+// These tests need dstctl in $PATH. selftests/kubernetes/virtual provides it.
+func TestMain(m *testing.M) {
+	var err error
+	if api.Witnesses, err = dstctl.Witnesses(api.MaxCopies); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	m.Run()
+}
 
 // play lets time pass for some agents. Those for which renews is true renew their Lease every 2 s.
 func play(l *liveness, now *time.Time, span time.Duration, renewals map[string]time.Time, renews func(string) bool) {
@@ -71,15 +83,36 @@ func clusterOf(free ...int64) *cluster {
 
 func TestCapacityCanBePlaced(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	for range 5000 {
+	for range 1000 {
 		var free []int64
 		for range random.IntN(6) {
 			free = append(free, random.Int64N(1<<(20+random.IntN(25))))
 		}
 		c, spec := clusterOf(free...), api.VolumeSpec{Copies: 1 + random.IntN(3)}
-		if spec.Size = c.capacity(spec.Identity); spec.Size > 0 && !c.place(&spec, fmt.Sprint("n", random.IntN(6))) {
+		size, err := c.capacity(spec.Identity)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if spec.Size, spec.MaxSize = size, maxSizeFor(size); size > 0 && !c.place(&spec, fmt.Sprint("n", random.IntN(6))) {
 			t.Fatalf("%d copies of %d bytes do not fit into %v", spec.Copies, spec.Size, free)
 		}
+	}
+}
+
+func TestWitnessOfALargeVolumeFitsASmallPool(t *testing.T) {
+	for free, replicas := range map[int64]int{66 << 20: 3, 65 << 20: 2} {
+		spec := api.VolumeSpec{Copies: 2, Size: 1 << 40, MaxSize: maxSizeFor(1 << 40)}
+		if !clusterOf(2<<40, 2<<40, free).place(&spec, "") || len(spec.Replicas) != replicas {
+			t.Errorf("with %d bytes in the third pool, the replicas are %v", free, spec.Replicas)
+		}
+	}
+}
+
+func TestNothingIsPlacedWithoutDstctl(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	c, spec := clusterOf(1<<40, 1<<40), api.VolumeSpec{Copies: 2, Size: 7 << 30, MaxSize: 9 << 40}
+	if _, err := c.capacity(spec.Identity); err == nil || c.place(&spec, "") || growth(spec.Size, 8<<30, spec.MaxSize) < 1<<40 {
+		t.Fatal("a size is guessed:", spec.Replicas, err)
 	}
 }
 

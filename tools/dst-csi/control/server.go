@@ -133,7 +133,7 @@ func parseClass(parameters map[string]string) (api.Identity, error) {
 	for key, value := range parameters {
 		switch key {
 		case "copies":
-			if class.Copies, _ = strconv.Atoi(value); class.Copies < 1 || class.Copies > 3 {
+			if class.Copies, _ = strconv.Atoi(value); class.Copies < 1 || class.Copies > api.MaxCopies {
 				return class, status.Errorf(codes.InvalidArgument, "the parameter copies is %q. Use 1, 2 or 3", value)
 			}
 		case "pool":
@@ -176,7 +176,10 @@ func (s *server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 		return nil, err
 	}
 	// A primary needs no copy of its own, so each machine has the same answer.
-	size := state.capacity(class)
+	size, err := state.capacity(class)
+	if err != nil {
+		return nil, err
+	}
 	return &csi.GetCapacityResponse{AvailableCapacity: size, MaximumVolumeSize: wrapperspb.Int64(size)}, nil
 }
 
@@ -283,12 +286,12 @@ func (s *server) setSize(ctx context.Context, name string, size int64) error {
 	if err != nil {
 		return err
 	}
-	room, more := state.room(v.Spec.PoolClass), size-v.Spec.Size
+	room, more := state.room(v.Spec.PoolClass), growth(v.Spec.Size, size, v.Spec.MaxSize)
 	if i := slices.IndexFunc(v.Spec.Replicas, func(replica api.Replica) bool {
-		return !replica.Witness && replica.Phase == api.Wanted && room[replica.Machine] < more+more/512
+		return !replica.Witness && replica.Phase == api.Wanted && room[replica.Machine] < more
 	}); i >= 0 {
 		return status.Errorf(codes.ResourceExhausted, "the pool of %s has no room for %s more. Add a disk there with 'dstctl pool add'",
-			v.Spec.Replicas[i].Machine, quantity(more))
+			v.Spec.Replicas[i].Machine, quantity(size-v.Spec.Size))
 	}
 	v.Spec.Size = size
 	if err := s.client.Update(ctx, v); err != nil {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 
 // Package dstctl runs the host's own dstctl, because only that one matches the host's module and LVM.
+// Only questions about sizes go to the dstctl of the driver's image.
 package dstctl
 
 import (
@@ -99,6 +100,11 @@ func (h *Host) Exec(program string, args ...string) (stdout, stderr []byte, err 
 // Query runs dstctl with --json, and decodes its output into result, unless that is nil.
 func (h *Host) Query(result any, args ...string) error {
 	stdout, stderr, err := h.Exec("dstctl", append(args, "--json")...)
+	return decode(result, args[0], stdout, stderr, err)
+}
+
+// decode returns the refusal of a command that has ended with err, or else decodes its output.
+func decode(result any, command string, stdout, stderr []byte, err error) error {
 	for line := range bytes.Lines(stderr) {
 		if refusal := new(Error); err != nil && json.Unmarshal(line, refusal) == nil &&
 			refusal.Code != "warning" {
@@ -106,7 +112,7 @@ func (h *Host) Query(result any, args ...string) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("dstctl %s: %w: %s", args[0], err, bytes.TrimSpace(stderr))
+		return fmt.Errorf("dstctl %s: %w: %s", command, err, bytes.TrimSpace(stderr))
 	}
 	if result == nil {
 		return nil
