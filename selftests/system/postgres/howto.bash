@@ -9,8 +9,6 @@ follow() {
 	while read -r -d '' -u 7 prompt command; do
 		case $prompt in both) prompt='alpha beta' ;; all) prompt='alpha beta gamma' ;; esac
 		for machine in $prompt; do
-			# The page expects this key, and its machines here have no ssh.
-			[[ $command != *key:storage* ]] || "$2" "$machine" 'printf %064d 7 | install -D -m 600 /dev/fd/0 /etc/dst/keys/storage'
 			echo "# $machine# ${command%%$'\n'*}"
 			"$2" "$machine" "$command"
 		done
