@@ -79,7 +79,7 @@ func (a *Agent) reconcileCopies(ctx context.Context, pool *poolState, failures m
 // volumes would wait for the disk, on any machine. The commands run in the background, because they end
 // only when the disk answers again.
 func (a *Agent) suspendHungExports(pool *poolState, volumes []api.DstVolume) {
-	if pool.listError() == nil || pool.suspending.Swap(true) {
+	if (pool.err == nil && len(pool.Unreadable) == 0) || pool.suspending.Swap(true) {
 		return
 	}
 	for _, v := range volumes {

@@ -37,10 +37,13 @@ type export struct {
 
 func (p *poolState) isExported(name string) bool { return p.exports[name].Name != "" }
 
-// listError returns why the lists may lack a logical volume that exists, or nil.
-func (p *poolState) listError() error {
-	if len(p.Unreadable) > 0 {
-		return errors.New(p.Unreadable[0].Error)
+// listError returns why the lists may lack the copy with this name or one of its snapshots, or nil.
+func (p *poolState) listError(name string) error {
+	if unreadable := p.Hides(name); unreadable != nil {
+		return errors.New(unreadable.Error)
+	}
+	if p.err == errNoPool {
+		return nil
 	}
 	return p.err
 }

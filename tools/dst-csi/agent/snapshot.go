@@ -3,6 +3,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -194,7 +195,8 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 	if state := s.StateOn(a.Machine); pool == nil || !holds || (state != api.PartReady && state != api.PartLost) {
 		pool = a.readPool(ctx)
 	}
-	if err := pool.listError(); err != nil && err != errNoPool {
+	origin := api.CopyName(s.Spec.Volume, s.Spec.UUID)
+	if err := pool.listError(origin); err != nil {
 		return err
 	}
 	var err error
@@ -204,8 +206,8 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 			pool = a.readPool(ctx)
 		}
 	}
-	if err != nil || (pool.listError() != nil && pool.err != errNoPool) {
-		return errors.Join(err, pool.listError())
+	if err := errors.Join(err, pool.listError(origin)); err != nil {
+		return err
 	}
 	if !holds {
 		return a.reportPart(ctx, s, api.PartGone, "", nil)
@@ -228,8 +230,8 @@ func (a *Agent) checkPart(ctx context.Context, s *api.DstSnapshot, lv dstctl.Cop
 		return a.reportPart(ctx, s, "", "", err)
 	}
 	pool := a.readPool(ctx)
-	if pool.err != nil {
-		return pool.err
+	if err := cmp.Or(pool.err, pool.listError(api.CopyName(s.Spec.Volume, s.Spec.UUID))); err != nil {
+		return err
 	}
 	return a.reportPart(ctx, s, api.PartReady, dstctl.Find(pool.Snapshots, s.CopyName()).Text("node"), nil)
 }

@@ -38,15 +38,21 @@ func (e *test) replacePool(machine, command string) {
 // lastDisk is the number of the last simdisk. They are used from the top.
 var lastDisk = 32
 
-// faultyDisk gives n1 a pool on a simdisk, and returns a function for the commands of that disk.
-func (e *test) faultyDisk() func(command string) {
+// simDisk returns the path of a new simdisk, and a function for the commands of that disk.
+func (e *test) simDisk() (path string, tell func(command string)) {
 	lastDisk--
 	n := lastDisk
-	tell := func(command string) { e.sh("echo %d %s > /sys/module/simdisk/parameters/command", n, command) }
+	tell = func(command string) { e.sh("echo %d %s > /sys/module/simdisk/parameters/command", n, command) }
 	e.sh("modprobe simdisk")
 	tell("add 2097152 0")
 	tell("delay 100 200")
-	e.replacePool("n1", fmt.Sprint("echo /dev/sim", n))
+	return fmt.Sprint("/dev/sim", n), tell
+}
+
+// faultyDisk gives n1 a pool on a simdisk, and returns a function for the commands of that disk.
+func (e *test) faultyDisk() func(command string) {
+	path, tell := e.simDisk()
+	e.replacePool("n1", "echo "+path)
 	e.Cleanup(func() {
 		tell("hang 0")
 		tell("fail 0")
@@ -96,6 +102,36 @@ func (e *test) survivesDisk(fault string) {
 
 func TestDeadDisk(t *testing.T)     { begin(t).survivesDisk("fail 3") }
 func TestReadOnlyDisk(t *testing.T) { begin(t).survivesDisk("fail 2") }
+
+// n1 has a second pool, whose disk dies. Each volume has only one copy, so no other machine can help.
+func TestDeadPoolHoldsUpOnlyItsSnapshots(t *testing.T) {
+	e := begin(t)
+	path, tell := e.simDisk()
+	e.sh("on n1 dstctl pool create %s --class hdd", path)
+	e.Cleanup(func() { tell("fail 0"); e.clear(); e.sh("on n1 dstctl pool remove --pool hdd") })
+	e.until(90*time.Second, "the class has its room", func() bool {
+		reply, _ := control().GetCapacity(ctx, &csi.GetCapacityRequest{Parameters: map[string]string{"class": "hdd", "copies": "1"}})
+		return reply.GetAvailableCapacity() > 0
+	})
+	good, bad := e.provision(claim{name: "good", copies: 1}), e.provision(claim{name: "bad", copies: 1, class: "hdd"})
+	records := e.fill(e.use(good, "n1"))
+	old, hidden := e.snapshot(good, "old").GetSnapshot().SnapshotId, e.snapshot(bad, "hidden").GetSnapshot().SnapshotId
+	e.shows(bad, "healthy", time.Minute)
+	tell("fail 3")
+	e.sh("on n1 dstctl pool show --json | jq -e '.unreadable | length == 1'")
+
+	e.has(e.use(e.provision(claim{name: "restored", copies: 1, source: e.snapshot(good, "new")}), "n1"), records)
+	_, err := control().DeleteSnapshot(ctx, &csi.DeleteSnapshotRequest{SnapshotId: old})
+	e.must(err)
+	e.sh(`on n1 dstctl pool show --json | jq -e '[.snapshots[].snapshot] | length == 1 and .[0] != "%s"'`, old)
+
+	// The snapshot in the dead pool does not count as erased. It is erased when the disk is back.
+	_, _ = control().DeleteSnapshot(ctx, &csi.DeleteSnapshotRequest{SnapshotId: hidden})
+	s := new(api.DstSnapshot)
+	if e.must(kube.Get(ctx, client.ObjectKey{Name: hidden}, s)); !s.Spec.Destroy || s.StateOn("n1") != api.PartReady {
+		t.Fatal("the snapshot in the dead pool is", s.StateOn("n1"))
+	}
+}
 
 func TestHungDisk(t *testing.T) {
 	e := begin(t)
