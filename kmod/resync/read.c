@@ -568,11 +568,15 @@ static bool list_lost_blocks(struct dstb_copier *copier, u32 leg)
 /*
  * Returns the first leg whose node has the region and is ready, or -1. With @first, a node that is
  * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).
- * Without it, a node that a scrub has blamed comes last.
+ * Without it, a node that a scrub has blamed comes last, and a local disk spares the network,
+ * unless the extent is suspect.
  */
 static int find_source(const struct dstb_copier *copier, bool first)
 {
-	int blamed = -1;
+	const struct dstb_sync *sync = copier->sync;
+	bool suspect = dstb_map_flags(&sync->set->map, dstb_region_extent(sync->wi, copier->nr)) &
+		       DSTB_SUSPECT_FLAGS;
+	int remote = -1, blamed = -1;
 	u32 i;
 
 	for (i = 0; i < copier->place.nr_legs; i++) {
@@ -584,11 +588,14 @@ static int find_source(const struct dstb_copier *copier, bool first)
 			break;
 		if (!dstb_node_is_ready(node))
 			continue;
-		if (first || !READ_ONCE(node->sync.wrong))
+		if (!first && READ_ONCE(node->sync.wrong))
+			blamed = i;
+		else if (first || suspect || !dstb_endpoint_is_remote(node->ep))
 			return i;
-		blamed = i;
+		else if (remote < 0)
+			remote = i;
 	}
-	return blamed;
+	return remote < 0 ? blamed : remote;
 }
 
 static int read_or_lose(struct dstb_copier *copier, u32 leg)

@@ -65,6 +65,24 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	[ $(($(now_ms) - began)) -lt 3000 ]
 }
 
+# Guards against: the first node is the source, so all data of an evacuated machine crosses its one link.
+@test "a resync reads a local copy, although the first node is a remote one" {
+	local before
+	policies mirror
+	far
+	remote a "$(disk a 34)"
+	volume v --policy mirror "dst://$far/a" "$(disk b 34)" "$(disk c 34)"
+	in_sync v
+	numbered "$BATS_TEST_TMPDIR/data" 32
+	dstctl node suspend v 2
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	before=$(awk '{ print $3 }' /sys/block/a/stat)
+	dstctl node resume v 2
+	in_sync v
+	[ $(($(awk '{ print $3 }' /sys/block/a/stat) - before)) -lt 4096 ]
+	stopped_equal /dev/b /dev/c
+}
+
 # scrubs_fast: a scrub finds the 4 KiB that differ on b, in less than half the time of one MiB after the other
 scrubs_fast() {
 	local began
