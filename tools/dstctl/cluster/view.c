@@ -160,7 +160,8 @@ void view_volume(struct volume_view *volume, const json_t *status, const json_t 
 		.heals = !is_off(json_object_get(settings, id), "heal"),
 		.can_rebuild = has_word(WORDS("mirror", "sites", "spread"),
 					json_text(status, "policy")),
-		.moving = json_flag(status, "moving") && !json_flag(status, "moves_stuck"),
+		.moving = (json_flag(status, "moving") && !json_flag(status, "moves_stuck")) ||
+			  (json_flag(status, "removing") && !leaving_node(status)),
 		.has_services = has_failover &&
 				json_array_size(json_object_get(status, "services")),
 		.can_switch = has_failover && !json_number(status, "open") &&
