@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/move.h"
+#include "show/votes.h"
 
 /* Returns the number of a node as text, or "none" for NULL. */
 const char *number_of(const json_t *node)
@@ -101,7 +102,7 @@ static int check_may_write_behind(const struct move *move)
 			      move->to->name);
 	for_each_node(vol->volume, i, node)
 		far += !json_flag(node, "witness") && json_number(node, "zone") != home_zone(vol);
-	if (2 * far <= json_number(vol->volume, "nr_nodes") + !node_on(vol, move->to))
+	if (far <= spare_votes(json_number(vol->volume, "nr_nodes") + !node_on(vol, move->to)))
 		return 0;
 	return refuse("writes would wait for the votes of the asynchronous copies. %s",
 		      "First add a copy or a witness at the site of the primary");

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/snapshot/snapshots.h"
+#include "show/votes.h"
 
 #define STANDBY_MS	20000	/* a standby reads the superblocks every 10 s */
 
@@ -64,7 +65,7 @@ static int check_role_change(const struct move *move, const json_t *there)
 	if (json_find(json_object_get(volume, "nodes"), "state", "syncing") ||
 	    (is_moving(volume) && !json_flag(there, "leaving")))
 		return refuse("volume %s is copying data. Repeat the command afterwards", name);
-	if (2 * working < i)
+	if (!are_enough_votes(working, i))
 		return refuse("volume %s needs the vote of %s while node %s is away. %s%s", name,
 			      move->to->name, number_of(absent),
 			      "Bring that node back, or remove it first",
