@@ -25,6 +25,8 @@
 bool path_exists(const char *path);
 bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
+void index_device(json_t *index, const char *path, const char *value);
+const char *look_up_device(const json_t *index, const char *path);
 void device_attribute(const char *device, const char *which, char *buf, size_t size);
 uint64_t device_number(const char *path, const char *attribute);
 bool disk_is_busy(const char *path);
@@ -43,6 +45,10 @@ int check_not_half_adopted(const char *path);
 
 /* boot_names.c */
 int check_not_used_at_boot(const char *path);
+
+/* stable_paths.c */
+json_t *stable_paths(void);
+char *stable_path(const json_t *paths, const char *where);
 
 /* overwrite.c */
 enum disk_use { AS_NODE, IN_POOL };
@@ -123,6 +129,7 @@ struct scan {
 bool udev_runs(void);
 char *volume_link(const char *device);
 int update_links(void);
+int add_links(uint32_t major, uint32_t minor);
 void wait_for_udev(const char *name);
 int check_link(const char *name);
 int wait_for_link(const char *name);

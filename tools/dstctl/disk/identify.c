@@ -21,6 +21,7 @@
 #include "common/text.h"
 #include "disk/disk.h"
 
+#define DEVICE_KEY_SIZE	24
 #define SUPER_BYTES	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS * 512UL)
 
 bool path_exists(const char *path)
@@ -41,6 +42,35 @@ bool same_device(const char *a, const char *b)
 
 	return !stat(a, &x) && !stat(b, &y) && S_ISBLK(x.st_mode) && S_ISBLK(y.st_mode) &&
 	       x.st_rdev == y.st_rdev;
+}
+
+/* Returns a text that all paths of a block device share, or "" if @path is no block device. */
+static const char *device_key(const char *path, char key[static DEVICE_KEY_SIZE])
+{
+	struct stat st;
+
+	if (stat(path, &st) || !S_ISBLK(st.st_mode))
+		return "";
+	snprintf(key, DEVICE_KEY_SIZE, "%u:%u", major(st.st_rdev), minor(st.st_rdev));
+	return key;
+}
+
+/* Gives the block device at @path a value in the JSON object @index, unless it has one. */
+void index_device(json_t *index, const char *path, const char *value)
+{
+	char buf[DEVICE_KEY_SIZE];
+	const char *key = device_key(path, buf);
+
+	if (*key && !json_object_get(index, key))
+		json_object_set_new(index, key, json_string_nocheck(value));
+}
+
+/* Returns the value that index_device() has given to any path of the device, or NULL. */
+const char *look_up_device(const json_t *index, const char *path)
+{
+	char key[DEVICE_KEY_SIZE];
+
+	return json_string_value(json_object_get(index, device_key(path, key)));
 }
 
 /* Reads the first line of a block device's file in sysfs. @buf is empty if there is none. */

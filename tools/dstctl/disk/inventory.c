@@ -6,13 +6,29 @@
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "disk/disk.h"
 
 #define BLOCK	"/sys/class/block"
+
+/**
+ * struct node_details - the large part of what is known about a node
+ * @super:	its superblock
+ * @disk:	if the device is a partition: its disk
+ *
+ * These lie in shared memory. A boot starts two processes for each disk, and fork() would copy the
+ * page tables of private memory each time.
+ */
+struct node_details {
+	struct dstb_super super;
+	char disk[PATH_MAX];
+};
 
 /**
  * struct inventory_device - a block device
@@ -20,27 +36,33 @@
  * @path:	its path
  * @only:	if it is opaque: the uuid of the only volume whose node it may be
  * @probe:	replies with a struct unused_node if the device is one
+ * @details:	filled in before that reply
  */
 struct inventory_device {
 	char *name;
 	char *path;
-	const char *only;
+	char *only;
 	struct probe probe;
+	struct node_details *details;
 };
 
 /**
  * struct unused_node - a block device with a superblock
- * @super:	the superblock
- * @is_newer:	it is only the head of one that needs a later release
+ * @details:	see struct inventory_device
+ * @node:	its uuid
+ * @volume:	the uuid of its volume
+ * @name:	the name of its volume
+ * @is_newer:	the superblock is only the head of one that needs a later release
  * @is_inside:	the device is a partition on a node. A write to this partition would bypass the
  *		volume that uses the disk
- * @disk:	the disk of this partition
  */
 struct unused_node {
-	struct dstb_super super;
+	struct node_details *details;
+	uint8_t node[16];
+	char volume[37];
+	char name[32];
 	bool is_newer;
 	bool is_inside;
-	char disk[PATH_MAX];
 };
 
 /* Returns the path of a device. Mapped devices and volumes have one that survives a reboot. */
@@ -89,11 +111,18 @@ static bool is_floppy_or_cd(const char *path)
 	return !strncmp(number, "2:", 2) || !strncmp(number, "11:", 3);
 }
 
-static bool matches(const struct dstb_super *super, const char *volume)
+static bool matches(const struct unused_node *node, const char *volume)
 {
-	char uuid[37];
+	return !strcmp(node->name, volume) || !strcmp(node->volume, volume);
+}
 
-	return !strcmp(super->name, volume) || !strcmp(uuid_text(super->volume, uuid), volume);
+/* Leaves the unused entries of @to untouched, so that their pages need no memory. @to is zeroed. */
+static void copy_super(struct dstb_super *to, const struct dstb_super *from)
+{
+	memcpy(to, from, offsetof(struct dstb_super, nodes));
+	memcpy(to->nodes, from->nodes, from->label.record.nr * sizeof(*to->nodes));
+	to->nr_lost = from->nr_lost;
+	memcpy(to->lost, from->lost, from->nr_lost * sizeof(*to->lost));
 }
 
 /*
@@ -102,57 +131,74 @@ static bool matches(const struct dstb_super *super, const char *volume)
  */
 static bool read_node(const char *path, void *reply)
 {
+	static struct dstb_super super;
+	enum dstb_disk_state state = disk_read_super(path, &super);
 	struct unused_node *node = reply;
-	enum dstb_disk_state state = disk_read_super(path, &node->super);
 
 	if (!dstb_disk_has_head(state) || disk_is_busy(path) || disk_is_md_member(path))
 		return false;
+	copy_super(&node->details->super, &super);
+	memcpy(node->node, super.node, sizeof(node->node));
+	uuid_text(super.volume, node->volume);
+	strcpy(node->name, super.name);
 	node->is_newer = state == DSTB_DISK_NEWER;
-	node->is_inside = disk_is_inside_node(path, node->disk);
+	node->is_inside = disk_is_inside_node(path, node->details->disk);
 	return true;
+}
+
+/* Whole pages, so that each device can unmap its own. */
+static size_t details_size(void)
+{
+	size_t page = (size_t)getpagesize();
+
+	return (sizeof(struct node_details) + page - 1) / page * page;
 }
 
 static void free_device(struct inventory_device *device)
 {
 	child_free(&device->probe.child);
+	if (device->details)
+		munmap(device->details, details_size());
 	free(device->name);
 	free(device->path);
+	free(device->only);
 	free(device);
 }
 
-/* Returns the uuid of the saved volume that has the device as a node, or NULL. */
-static const char *saved_user(const struct inventory *inventory, const char *path)
+/* Returns a new index with the uuid of the saved volume for each device that is a saved node. */
+static json_t *saved_users(const struct inventory *inventory)
 {
+	json_t *users = json_object();
 	const json_t *volume, *node;
 	size_t i, k;
 
 	json_array_foreach(json_object_get(inventory->config, "volumes"), i, volume)
 		json_array_foreach(json_object_get(volume, "nodes"), k, node)
-			if (same_device(json_text(node, "where"), path))
-				return json_text(volume, "uuid");
-	return NULL;
+			index_device(users, json_text(node, "where"), json_text(volume, "uuid"));
+	return users;
 }
 
-static bool may_read(const struct inventory *inventory, struct inventory_device *device)
+/* Sets @users to saved_users() when that is first needed. */
+static bool may_read(const struct inventory *inventory, struct inventory_device *device,
+		     json_t **users)
 {
+	const char *user;
+
 	if (is_floppy_or_cd(device->path) || is_held(device->name))
 		return false;
 	if (!disk_is_opaque(device->path))
 		return true;
-	device->only = saved_user(inventory, device->path);
+	*users = *users ?: saved_users(inventory);
+	user = look_up_device(*users, device->path);
+	device->only = user ? strdup(user) : NULL;
 	return device->only;
 }
 
-/* Starts to read a device, unless the inventory has it already. Returns an exit status. */
+/* Returns an exit status. */
 static int add_device(struct inventory *inventory, const char *name)
 {
-	static struct unused_node reply;
 	struct inventory_device *device, **all;
-	size_t i;
 
-	for (i = 0; i < inventory->nr; i++)
-		if (!strcmp(inventory->devices[i]->name, name))
-			return 0;
 	all = reallocarray(inventory->devices, inventory->nr + 1, sizeof(*all));
 	if (all)
 		inventory->devices = all;
@@ -166,10 +212,59 @@ static int add_device(struct inventory *inventory, const char *name)
 		return refuse("out of memory");
 	}
 	all[inventory->nr++] = device;
-	if (may_read(inventory, device))
+	return 0;
+}
+
+/* Adds the block devices that the inventory does not have yet. Returns an exit status. */
+static int add_devices(struct inventory *inventory)
+{
+	struct dirent **entries;
+	int nr = scandir(BLOCK, &entries, NULL, alphasort), i, status = 0;
+	json_t *known;
+	size_t k;
+
+	if (nr < 0)
+		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
+	known = json_object();
+	for (k = 0; k < inventory->nr; k++)
+		json_object_set_nocheck(known, inventory->devices[k]->name, json_true());
+	for (i = 0; i < nr; i++) {
+		if (!status && *entries[i]->d_name != '.' && !json_flag(known, entries[i]->d_name))
+			status = add_device(inventory, entries[i]->d_name);
+		free(entries[i]);
+	}
+	free(entries);
+	json_decref(known);
+	return status;
+}
+
+/* Starts to read the devices from the index @first on. Returns an exit status. */
+static int start_probes(struct inventory *inventory, size_t first)
+{
+	struct unused_node reply = { 0 };
+	struct inventory_device *device;
+	json_t *users = NULL;
+	char *shared;
+	size_t i;
+
+	if (first == inventory->nr)
+		return 0;
+	shared = mmap(NULL, (inventory->nr - first) * details_size(), PROT_READ | PROT_WRITE,
+		      MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	if (shared == MAP_FAILED)
+		return refuse("out of memory");
+	for (i = first; i < inventory->nr; i++) {
+		device = inventory->devices[i];
+		device->details = (void *)(shared + (i - first) * details_size());
+		if (!may_read(inventory, device, &users))
+			continue;
+		reply.details = device->details;
 		probe_start(&device->probe, device->path, read_node, &reply, sizeof(reply));
-	/* Collect the replies so far, so that few processes and pipes exist at once. */
-	children_wait(0);
+		/* Collect the replies so far, so that few processes and pipes exist at once. */
+		children_wait(0);
+		children_thin_out();
+	}
+	json_decref(users);
 	return 0;
 }
 
@@ -180,19 +275,10 @@ static int add_device(struct inventory *inventory, const char *name)
 int inventory_update(struct inventory *inventory)
 {
 	size_t next = inventory->nr;
-	struct dirent **entries;
-	int nr, i, status = 0;
+	int status = add_devices(inventory);
 	int64_t end, left;
 
-	nr = scandir(BLOCK, &entries, NULL, alphasort);
-	if (nr < 0)
-		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
-	for (i = 0; i < nr; i++) {
-		if (!status && entries[i]->d_name[0] != '.')
-			status = add_device(inventory, entries[i]->d_name);
-		free(entries[i]);
-	}
-	free(entries);
+	status |= start_probes(inventory, next);
 	end = now_ms() + PROMPT_MS;
 	while (next < inventory->nr && (left = end - now_ms()) > 0) {
 		if (inventory->devices[next]->probe.child.pid)
@@ -235,7 +321,7 @@ static const struct unused_node *node_at(const struct inventory *inventory, size
 	const struct unused_node *node = probe_reply(&inventory->devices[i]->probe);
 	const char *only = inventory->devices[i]->only;
 
-	return node && (!only || matches(&node->super, only)) ? node : NULL;
+	return node && (!only || matches(node, only)) ? node : NULL;
 }
 
 /* Returns true if the device at @path has answered with a superblock of the node. */
@@ -246,7 +332,7 @@ bool inventory_has_node(const struct inventory *inventory, const uint8_t node[16
 	for (i = 0; i < inventory->nr; i++) {
 		const struct unused_node *found = node_at(inventory, i);
 
-		if (found && !memcmp(found->super.node, node, 16) &&
+		if (found && !memcmp(found->node, node, 16) &&
 		    same_device(inventory->devices[i]->path, path))
 			return true;
 	}
@@ -261,7 +347,7 @@ const char *inventory_next_node(const struct inventory *inventory, const uint8_t
 
 	while (*next < inventory->nr) {
 		found = node_at(inventory, (*next)++);
-		if (found && !found->is_inside && !memcmp(found->super.node, node, 16))
+		if (found && !found->is_inside && !memcmp(found->node, node, 16))
 			return inventory->devices[*next - 1]->path;
 	}
 	return NULL;
@@ -273,40 +359,39 @@ static int add_found(struct scan *scan, const char *path, const struct unused_no
 
 	if (node->is_inside) {
 		warn("warning: %s is left out: it is on %s, which has a DST superblock too", path,
-		     node->disk);
+		     node->details->disk);
 		return 0;
 	}
 	if (node->is_newer)
-		return refuse_newer(path, &node->super);
+		return refuse_newer(path, &node->details->super);
 	found = reallocarray(scan->found, scan->nr + 1, sizeof(*found));
 	if (!found)
 		return refuse("out of memory");
 	scan->found = found;
 	found += scan->nr++;
 	found->path = strdup(path);
-	found->super = malloc(sizeof(*found->super));
+	found->super = calloc(1, sizeof(*found->super));
 	if (!found->path || !found->super)
 		return refuse("out of memory");
-	*found->super = node->super;
+	copy_super(found->super, &node->details->super);
 	return 0;
 }
 
 /* A disk that has missed a rename has the old name, so another disk may identify its volume. */
-static bool is_wanted(const struct inventory *inventory, const struct dstb_super *super,
+static bool is_wanted(const struct inventory *inventory, const struct unused_node *node,
 		      const char *volume)
 {
 	const struct unused_node *other;
 	size_t i;
 
-	if (matches(super, volume))
+	if (matches(node, volume))
 		return true;
 	/* @volume is too long for a name, so it is a uuid. */
-	if (strlen(volume) >= sizeof(super->name))
+	if (strlen(volume) >= sizeof(node->name))
 		return false;
 	for (i = 0; i < inventory->nr; i++) {
 		other = node_at(inventory, i);
-		if (other && !memcmp(other->super.volume, super->volume, sizeof(super->volume)) &&
-		    matches(&other->super, volume))
+		if (other && !strcmp(other->volume, node->volume) && matches(other, volume))
 			return true;
 	}
 	return false;
@@ -325,7 +410,7 @@ int inventory_pick(const struct inventory *inventory, const char *volume, struct
 	for (i = 0; !status && i < inventory->nr; i++) {
 		const struct unused_node *node = node_at(inventory, i);
 
-		if (node && is_wanted(inventory, &node->super, volume))
+		if (node && is_wanted(inventory, node, volume))
 			status = add_found(scan, inventory->devices[i]->path, node);
 	}
 	return status;

@@ -98,18 +98,55 @@ static int visit_paths(const char *pattern, int (*fn)(const char *path))
 	return status;
 }
 
-/* Makes the links match the volumes that run now. Returns an exit status. */
-int update_links(void)
+static int lock_links(void)
 {
-	int status, lock = lock_path("/run/dst-links.lock", true);
+	int lock = lock_path("/run/dst-links.lock", true);
 
 	mkdir(LINK_FOLDER, 0755);
-	status = visit_paths(LINK_FOLDER "*", remove_if_old);
-	status |= visit_paths("/dev/dst[0-9]*", add_link);
+	return lock;
+}
+
+static void unlock_links(int lock)
+{
 	/* This only removes an empty folder. */
 	rmdir(LINK_FOLDER);
 	if (lock >= 0)
 		close(lock);
+}
+
+/* Makes the links match the volumes that run now. Returns an exit status. */
+int update_links(void)
+{
+	int status, lock = lock_links();
+
+	status = visit_paths(LINK_FOLDER "*", remove_if_old);
+	status |= visit_paths("/dev/dst[0-9]*", add_link);
+	unlock_links(lock);
+	return status;
+}
+
+/* @folder is that of a volume or a partition in sysfs. */
+static int add_link_of(const char *folder)
+{
+	char real[PATH_MAX], device[64];
+
+	if (!realpath(folder, real))
+		return 0;
+	snprintf(device, sizeof(device), "/dev%.32s", strrchr(real, '/'));
+	return add_link(device);
+}
+
+/* Adds the links of one volume and its partitions, and removes none. Returns an exit status. */
+int add_links(uint32_t major, uint32_t minor)
+{
+	int status, lock = lock_links();
+	char path[64];
+
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", major, minor);
+	status = add_link_of(path);
+	strcat(path, "/dst[0-9]*");
+	status |= visit_paths(path, add_link_of);
+	unlock_links(lock);
 	return status;
 }
 

@@ -47,6 +47,12 @@ int write_config(const json_t *all, const char *path);
 int write_json(const json_t *json, const char *path);
 int save_exported_node(const struct context *ctx, const char *export);
 
+/* entries.c */
+void index_entry(json_t *index, json_t *entry);
+json_t *index_entries(const json_t *array);
+const json_t *find_entry(const json_t *index, const char *key, const json_t *other);
+bool has_entry(const json_t *index, const json_t *other);
+
 /* file_problems.c */
 json_t *broken_files(void);
 

@@ -50,6 +50,7 @@ struct item {
  * @path:	of the configuration
  * @nr:		number of objects
  * @items:	the policies, then the exports, then the volumes
+ * @places:	the index in @items for each name under which a volume or export can be a node
  * @inventory:	the disks of this machine
  * @spare_exports: see struct saved
  * @stale:	a volume needs an update of @inventory
@@ -61,6 +62,7 @@ struct plan {
 	const char *path;
 	size_t nr;
 	struct item *items;
+	json_t *places;
 	struct inventory inventory;
 	json_t *spare_exports;
 	bool stale;
@@ -70,34 +72,36 @@ struct plan {
 
 /* ---- stacking ---- */
 
-/* Returns the rest of @text after @prefix. Returns NULL if @text is NULL or begins otherwise. */
-static const char *after(const char *text, const char *prefix)
+/* The places are the link of a volume, export:NAME, and each listen address with /NAME. */
+static void add_places(struct plan *plan, size_t index)
 {
-	return text && prefix && !strncmp(text, prefix, strlen(prefix)) ? text + strlen(prefix) :
-									  NULL;
-}
-
-/* Returns true if @where is the link of the volume, or of a partition on it. */
-static bool names_volume(const char *where, const struct saved *volume)
-{
-	const char *rest = after(after(where, LINK_FOLDER), volume->name);
-	const char *number = after(rest, "-part");
-
-	return rest && (!*rest || (number && *number && !number[strspn(number, "0123456789")]));
-}
-
-/* Returns true if @where is export:NAME, or has the name and a listen address of the export. */
-static bool names_export(const char *where, const struct saved *export)
-{
-	const json_t *listen = json_object_get(export->json, "listen");
-	const char *rest = after(after(where, "export:"), export->name);
+	const struct item *item = &plan->items[index];
+	json_t *number = kept(number_json(index));
+	const char *name = item->saved.name;
+	const json_t *listen;
 	size_t i;
 
-	for (i = 0; !rest && i < json_array_size(listen); i++) {
-		rest = after(where, json_string_value(json_array_get(listen, i)));
-		rest = after(after(rest, "/"), export->name);
-	}
-	return rest && (!*rest || *rest == '?');
+	if (item->kind == VOLUME)
+		json_object_set(plan->places, textf(LINK_FOLDER "%s", name), number);
+	if (item->kind != EXPORT)
+		return;
+	json_object_set(plan->places, textf("export:%s", name), number);
+	json_array_foreach(json_object_get(item->saved.json, "listen"), i, listen)
+		json_object_set(plan->places, textf("%s/%s", json_string_value(listen), name),
+				number);
+}
+
+/* Returns the length of @where without the options of an address, or the -partN of a link. */
+static size_t place_length(const char *where)
+{
+	const char *part = strrchr(where, '-');
+
+	if (!is_device_path(where))
+		return strcspn(where, "?");
+	if (part && !strncmp(part, "-part", 5) && part[5] &&
+	    !part[5 + strspn(part + 5, "0123456789")])
+		return (size_t)(part - where);
+	return strlen(where);
 }
 
 static bool is_pending(const struct item *item)
@@ -108,17 +112,9 @@ static bool is_pending(const struct item *item)
 /* Returns true if @where names a saved object that this round may still start. */
 static bool is_to_come(const struct plan *plan, const char *where)
 {
-	const struct item *item;
+	const json_t *index = json_object_getn(plan->places, where, place_length(where));
 
-	for (item = plan->items; item < plan->items + plan->nr; item++) {
-		if (!is_pending(item))
-			continue;
-		if (item->kind == VOLUME && names_volume(where, &item->saved))
-			return true;
-		if (item->kind == EXPORT && names_export(where, &item->saved))
-			return true;
-	}
-	return false;
+	return index && is_pending(&plan->items[json_integer_value(index)]);
 }
 
 static bool must_wait(const struct plan *plan, const struct item *item)
@@ -226,14 +222,22 @@ static void start_jobs(struct plan *plan, bool complete)
 		if (!err || asprintf(&item->saved.why, "can't start a process: %s",
 				     strerror(-err)) < 0)
 			item->saved.why = NULL;
+		children_thin_out();
 	}
+}
+
+static int link_volume(const struct dst_volume_info *info, void *status)
+{
+	if (info->major)
+		*(int *)status |= add_links(info->major, info->minor);
+	return 0;
 }
 
 /* Takes the results of the processes that have ended. Returns true if there was one. */
 static bool finish_jobs(struct plan *plan)
 {
-	bool any = false, updated = false;
 	struct item *item;
+	bool any = false;
 
 	for (item = plan->items; item < plan->items + plan->nr; item++) {
 		if (item->state != STARTING || item->child.pid)
@@ -242,10 +246,12 @@ static bool finish_jobs(struct plan *plan)
 		item->state = FAILED;
 		if (item->child.status)
 			continue;
-		/* Other objects may use the link. One update serves all these volumes. */
-		if (!updated)
+		/* Other objects may use the link. Old links go before the first volume is used. */
+		if (!plan->progress)
 			plan->status |= update_links();
-		updated = true;
+		else
+			dst_volume__for_each(plan->ctx->dst, item->saved.name, link_volume,
+					     &plan->status);
 		item->state = has_device(&item->saved) && check_link(item->saved.name) ? GIVEN_UP :
 											 DONE;
 		plan->progress = true;
@@ -305,6 +311,9 @@ static bool run_round(struct plan *plan)
 	plan->progress = false;
 	while (advance(plan))
 		;
+	/* A standby may have become the primary since it has started. */
+	if (plan->progress)
+		plan->status |= update_links();
 	return plan->progress && find_state(plan, FAILED);
 }
 
@@ -330,6 +339,8 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, enu
 			.saved = { .name = json_text(json, "name"), .json = json }, .kind = kind,
 			.state = why ? GIVEN_UP : WAITING,
 		};
+		if (!why)
+			add_places(plan, plan->nr - 1);
 	}
 	return 0;
 }
@@ -356,6 +367,7 @@ static json_t *find_spare_exports(const json_t *all)
 static int make_plan(struct plan *plan, const json_t *all)
 {
 	plan->spare_exports = find_spare_exports(all);
+	plan->places = kept(json_object());
 	if (plan_array(plan, all, "policies", POLICY) || plan_array(plan, all, "exports", EXPORT) ||
 	    plan_array(plan, all, "volumes", VOLUME))
 		return EXIT_REFUSED;

@@ -2,8 +2,6 @@
 /*
  * dstctl config save: writes policies, exports and volumes as JSON, for config_restore.c.
  */
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -20,6 +18,7 @@
 struct collection {
 	const struct context *ctx;
 	json_t *array;
+	const json_t *paths;	/* from stable_paths() */
 	bool with_pooled;	/* also the volumes that the pool starts */
 };
 
@@ -38,56 +37,6 @@ static int save_policy(const struct dst_policy_info *info, void *arg)
 	return append(all->array, json_pack("{s:s}", "name", info->name));
 }
 
-static int is_name(const struct dirent *entry)
-{
-	return entry->d_name[0] != '.';
-}
-
-/*
- * Returns true if the name identifies the disk itself. A name "lvm-pv-..." identifies the physical
- * volume on it. Mapped devices and arrays have a name with their uuid. It is only used in the
- * second round (@last), because a multipath device may also have the name of its disk.
- */
-static bool identifies_disk(const char *name, bool last)
-{
-	bool mapped = !strncmp(name, "dm-", 3) || !strncmp(name, "md-", 3);
-
-	return mapped ? last && !strncmp(name + 3, "uuid-", 5) : !last && strncmp(name, "lvm-", 4);
-}
-
-/*
- * Returns a path of the device that stays the same after a reboot. Returns a copy of @where if udev
- * has no such path. The caller frees it. Returns NULL if there is no memory.
- */
-static char *stable_path(const char *where)
-{
-	struct dirent **entries;
-	char *path = NULL;
-	int nr = 0, i;
-
-	/* The number in /dev/dst0 depends on the order in which volumes start. */
-	if (!strncmp(where, "/dev/dst", 8) && isdigit((unsigned char)where[8]))
-		path = volume_link(where);
-	/* Keep addresses, and paths in subfolders of /dev: the administrator chose these. */
-	if (!strncmp(where, "/dev/", 5) && !strchr(where + 5, '/'))
-		nr = scandir(BY_ID, &entries, is_name, alphasort);
-	for (i = 0; i < 2 * nr && !path; i++) {
-		const char *name = entries[i % nr]->d_name;
-
-		if (!identifies_disk(name, i >= nr) || asprintf(&path, BY_ID "/%s", name) < 0)
-			path = NULL;
-		if (path && !same_device(path, where)) {
-			free(path);
-			path = NULL;
-		}
-	}
-	for (i = 0; i < nr; i++)
-		free(entries[i]);
-	if (nr > 0)
-		free(entries);
-	return path ? path : strdup(where);
-}
-
 static int save_export(const struct dst_export_info *info, void *arg)
 {
 	struct collection *all = arg;
@@ -96,7 +45,7 @@ static int save_export(const struct dst_export_info *info, void *arg)
 
 	if (is_pool_device(info->device))
 		return 0;
-	device = stable_path(info->device);
+	device = stable_path(all->paths, info->device);
 	json = json_pack("{s:s, s:s, s:o, s:b, s:o, s:b, s:b, s:I}", "name", info->name, "device",
 			 device, "listen", strings_json(info->listen, info->nr_listen), "tls",
 			 info->tls, "allow", strings_json(info->allow, info->nr_allow), "read_only",
@@ -111,15 +60,17 @@ static int save_export(const struct dst_export_info *info, void *arg)
 
 static int save_node(const struct dst_node_info *info, void *arg)
 {
-	char *where = stable_path(info->where), uuid[37];
+	struct collection *nodes = arg;
+	char *where = stable_path(nodes->paths, info->where), uuid[37];
 	int err;
 
 	if (!where)
 		return -ENOMEM;
-	err = append(arg, json_pack("{s:s, s:s, s:I, s:I, s:b}", "where", where, "uuid",
-				    info->has_uuid ? uuid_text(info->uuid, uuid) : "", "weight",
-				    (json_int_t)info->weight, "zone", (json_int_t)info->zone,
-				    "witness", info->witness));
+	err = append(nodes->array,
+		     json_pack("{s:s, s:s, s:I, s:I, s:b}", "where", where, "uuid",
+			       info->has_uuid ? uuid_text(info->uuid, uuid) : "", "weight",
+			       (json_int_t)info->weight, "zone", (json_int_t)info->zone,
+			       "witness", info->witness));
 	free(where);
 	return err;
 }
@@ -148,7 +99,8 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	if (managed)
 		warn("note: volume %s is not saved, because Pacemaker decides where it runs",
 		     info->name);
-	err = dst_node__for_each(all->ctx->dst, info->name, save_node, nodes);
+	err = dst_node__for_each(all->ctx->dst, info->name, save_node,
+				 &(struct collection){ all->ctx, nodes, all->paths, false });
 	if (err || managed ||
 	    (!all->with_pooled && !has_local_disk(nodes) &&
 	     pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
@@ -186,9 +138,10 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 /* Returns the configuration, or NULL after an error. */
 static json_t *collect(const struct context *ctx)
 {
-	struct collection policies = { ctx, json_array(), false };
-	struct collection exports = { ctx, json_array(), false };
-	struct collection volumes = { ctx, json_array(), false };
+	const json_t *paths = kept(stable_paths());
+	struct collection policies = { ctx, json_array(), paths, false };
+	struct collection exports = { ctx, json_array(), paths, false };
+	struct collection volumes = { ctx, json_array(), paths, false };
 	json_t *all = json_pack("{s:i, s:o, s:o, s:o}", "version", CONFIG_VERSION, "policies",
 				policies.array, "exports", exports.array, "volumes",
 				volumes.array);
@@ -199,12 +152,6 @@ static json_t *collect(const struct context *ctx)
 		return all;
 	json_decref(all);
 	return NULL;
-}
-
-/* Returns the entry of @volume in the former file @before, or NULL. */
-static const json_t *former_volume(const json_t *before, const json_t *volume)
-{
-	return json_find(json_object_get(before, "volumes"), "uuid", json_text(volume, "uuid"));
 }
 
 /*
@@ -222,12 +169,6 @@ static const char *former_place(const json_t *former, const char *uuid, size_t i
 			return json_text(node, "where");
 	}
 	return "";
-}
-
-/* Returns the path of the export's device in the former file @before, or "". */
-static const char *former_device(const json_t *before, const char *name)
-{
-	return json_text(json_find(json_object_get(before, "exports"), "name", name), "device");
 }
 
 /*
@@ -249,33 +190,21 @@ static void keep_place(json_t *json, const char *key, const char *former)
  */
 static void keep_places(const json_t *all, const json_t *before)
 {
-	const json_t *volumes = json_object_get(all, "volumes"), *nodes;
-	const json_t *exports = json_object_get(all, "exports"), *former;
-	json_t *json;
+	json_t *volumes = index_entries(json_object_get(before, "volumes"));
+	json_t *exports = index_entries(json_object_get(before, "exports"));
+	const json_t *former;
+	json_t *json, *node;
 	size_t i, j;
 
-	for (i = 0; i < json_array_size(exports); i++) {
-		json = json_array_get(exports, i);
-		keep_place(json, "device", former_device(before, json_text(json, "name")));
+	json_array_foreach(json_object_get(all, "exports"), i, json)
+		keep_place(json, "device", json_text(find_entry(exports, "name", json), "device"));
+	json_array_foreach(json_object_get(all, "volumes"), i, json) {
+		former = find_entry(volumes, "uuid", json);
+		json_array_foreach(json_object_get(json, "nodes"), j, node)
+			keep_place(node, "where", former_place(former, json_text(node, "uuid"), j));
 	}
-	for (i = 0; i < json_array_size(volumes); i++) {
-		former = former_volume(before, json_array_get(volumes, i));
-		nodes = json_object_get(json_array_get(volumes, i), "nodes");
-		for (j = 0; j < json_array_size(nodes); j++) {
-			json = json_array_get(nodes, j);
-			keep_place(json, "where",
-				   former_place(former, json_text(json, "uuid"), j));
-		}
-	}
-}
-
-/* Also matches by uuid, because a volume may have been renamed. */
-static bool has_entry(const json_t *array, const json_t *former)
-{
-	const char *uuid = json_text(former, "uuid");
-
-	return json_find(array, "name", json_text(former, "name")) ||
-	       (*uuid && json_find(array, "uuid", uuid));
+	json_decref(volumes);
+	json_decref(exports);
 }
 
 /* Warns about each object that the former file has and the new one lacks. Returns their number. */
@@ -285,20 +214,20 @@ static size_t warn_dropped(const json_t *all, const json_t *before, const char *
 	static const char *const kinds[][2] = {
 		{ "policies", "policy" }, { "exports", "export" }, { "volumes", "volume" }, { 0 },
 	};
-	const json_t *array;
+	const json_t *former;
 	size_t i, j, nr = 0;
-	const char *name;
+	json_t *index;
 
 	for (i = 0; kinds[i][0]; i++) {
-		array = json_object_get(before, kinds[i][0]);
-		for (j = 0; j < json_array_size(array); j++) {
-			name = json_text(json_array_get(array, j), "name");
-			if (has_entry(json_object_get(all, kinds[i][0]), json_array_get(array, j)))
+		index = index_entries(json_object_get(all, kinds[i][0]));
+		json_array_foreach(json_object_get(before, kinds[i][0]), j, former) {
+			if (has_entry(index, former))
 				continue;
 			warn("warning: %s %s is not running and is left out of %s. Old file: %s",
-			     kinds[i][1], name, path, kept);
+			     kinds[i][1], json_text(former, "name"), path, kept);
 			nr++;
 		}
+		json_decref(index);
 	}
 	return nr;
 }
@@ -392,9 +321,10 @@ int write_json(const json_t *json, const char *path)
 static json_t *moved_node(const struct context *ctx, const json_t *volume, const char *where)
 {
 	json_t *saved = json_object_get(volume, "nodes"), *now = json_array(), *node = NULL;
+	struct collection nodes = { ctx, now, NULL, false };
 
 	if (has_local_disk(saved) &&
-	    !dst_node__for_each(ctx->dst, json_text(volume, "name"), save_node, now))
+	    !dst_node__for_each(ctx->dst, json_text(volume, "name"), save_node, &nodes))
 		node = json_find(now, "where", where);
 	if (node)
 		node = json_find(saved, "uuid", json_text(node, "uuid"));
@@ -404,7 +334,9 @@ static json_t *moved_node(const struct context *ctx, const json_t *volume, const
 
 static int save_one_export(const struct context *ctx, json_t *config, const char *name)
 {
-	struct collection exports = { ctx, json_object_get(config, "exports"), false };
+	struct collection exports = {
+		ctx, json_object_get(config, "exports"), kept(stable_paths()), false,
+	};
 	size_t i = json_array_size(exports.array);
 
 	while (i--)
@@ -445,7 +377,9 @@ int save_exported_node(const struct context *ctx, const char *export)
 static int save_one_volume(const struct context *ctx, json_t *config)
 {
 	const char *name = ctx->args[0], *next = ctx->args[1];
-	struct collection volumes = { ctx, json_object_get(config, "volumes"), next };
+	struct collection volumes = {
+		ctx, json_object_get(config, "volumes"), kept(stable_paths()), next,
+	};
 	const json_t *before = kept(json_deep_copy(config));
 	size_t i = json_array_size(volumes.array);
 	json_t *nodes;

@@ -191,8 +191,7 @@ static void add_missing(const struct context *ctx, json_t *volumes, const char *
 	const char *summary = path_exists(POOL_FILE) ? "only the pool starts at boot" :
 						       "nothing starts at boot";
 	struct file_error error;
-	json_t *config = read_json(CONFIG_FILE, &error);
-	const json_t *all = json_object_get(config, "volumes"), *saved;
+	json_t *config = read_json(CONFIG_FILE, &error), *listed = index_entries(volumes), *saved;
 	size_t i;
 
 	if (!config && !name && error.fault != FILE_MISSING)
@@ -200,12 +199,13 @@ static void add_missing(const struct context *ctx, json_t *volumes, const char *
 	if (config && !name && config_check(config))
 		json_array_append_new(volumes, broken_config("not all starts at boot",
 							     config_check(config)));
-	for (i = 0; (saved = json_array_get(all, i)); i++)
-		if ((!name || json_is(saved, "name", name)) &&
-		    !json_find(volumes, "uuid", json_text(saved, "uuid")) &&
-		    !json_find(volumes, "name", json_text(saved, "name")))
-			json_array_append_new(volumes,
-					      not_running(json_text(saved, "name"), saved));
+	json_array_foreach(json_object_get(config, "volumes"), i, saved) {
+		if ((name && !json_is(saved, "name", name)) || has_entry(listed, saved))
+			continue;
+		json_array_append_new(volumes, not_running(json_text(saved, "name"), saved));
+		index_entry(listed, saved);
+	}
+	json_decref(listed);
 	if (!name)
 		add_missing_exports(ctx, volumes, config);
 	if (!name)
