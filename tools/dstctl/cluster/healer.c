@@ -212,7 +212,8 @@ static void take_result(struct healer *h, json_t *job)
 	enum wait wait = json_flag(job, "failed") ? WAIT_MACHINE : json_number(job, "wait");
 
 	if (json_flag(job, "failed"))
-		say(h, job, wait, textf("has failed, and tries again: %s", json_text(job, "error")));
+		say(h, job, wait,
+		    textf("has failed, and tries again: %s", json_text(job, "error")));
 	else if (*json_text(job, "refusal") && !wait)
 		say(h, job, WAIT_MACHINE,
 		    textf("tries another machine, because %s", json_text(job, "refusal")));

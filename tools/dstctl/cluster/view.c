@@ -227,7 +227,7 @@ bool is_its_turn(const json_t *settings, const char *uuid)
 	return before < MAX_REBUILDS;
 }
 
-/* Returns jobs for volumes, each with a "uuid", in the order of their turns, and with their lanes. */
+/* Returns jobs, each with the "uuid" of a volume, in the order of their turns, and with lanes. */
 json_t *in_turn(const json_t *jobs, const json_t *settings)
 {
 	json_t *sorted = kept(json_array()), *job;
@@ -241,7 +241,8 @@ json_t *in_turn(const json_t *jobs, const json_t *settings)
 			uuid = json_text(json_array_get(sorted, k), "uuid");
 			other = move_of(settings, uuid);
 			if (own && (!other || (phase_of(own) != MOVE_PLANNED ||
-					       !goes_before(other, uuid, own, json_text(job, "uuid")))))
+					       !goes_before(other, uuid, own,
+							    json_text(job, "uuid")))))
 				break;
 		}
 		json_object_set_new(job, "lane", json_string(json_flag(own, "witness") ? "" :

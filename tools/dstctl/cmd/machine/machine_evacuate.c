@@ -164,7 +164,8 @@ static int plan_node(struct plan *p, json_t *job, json_t *changes)
 	if (p->e.dry_run)
 		json_object_set_new(job, "to", json_string(to));
 	if (s->cluster.all[d.to].ssh)
-		json_array_extend(json_object_get(job, "machines"), WORDS(s->cluster.all[d.to].ssh));
+		json_array_extend(json_object_get(job, "machines"),
+				  WORDS(s->cluster.all[d.to].ssh));
 	tell_progress(&p->e, job,
 		      textf("%s its %s to %s", p->e.dry_run ? "would move" : "moving",
 			    d.wish.witness ? "witness" :
