@@ -55,7 +55,7 @@ power_on() {
 # start_vm MACHINE OPTION... COMMAND...: the words are for vm/boot. COMMAND also gets MACHINE, and the number of this boot.
 start_vm() {
 	local cpu=0
-	[ "$1" = alpha ] || cpu=1
+	[[ $1 == @(alpha|delta) ]] || cpu=1
 	boots[$1]=$((${boots[$1]-0} + 1)) sent[$1]=0
 	(
 		use_one_cpu $cpu
