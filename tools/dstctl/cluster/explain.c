@@ -40,7 +40,8 @@ const char *lack_text(const struct cluster_view *view, const struct wish *wish, 
 	case LACK_ZONE:
 		return textf("is in zone %s, which has a copy", m->zone);
 	case LACK_SERVICES:
-		return "lacks the services of the volume";
+		return m->is_old ? "has DST 1.0, which does not tell whether it has the services" :
+				   "lacks the services of the volume";
 	case LACK_REFUSED:
 		return "has refused the last attempt";
 	}
