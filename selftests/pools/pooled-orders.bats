@@ -75,6 +75,7 @@ interrupted() {
 	inside a bash -c 'exec 3<> /dev/tcp/b/22; sleep 1.5' 3>&- 4>&- &
 	sleep 0.1
 	run -0 on a machine evacuate b
-	[[ $output == *'moving its copy to c'* && $output != *"can't read the pool"* ]]
+	[[ $output == *'moving its copy to c'* ]]
+	[[ $output != *"can't read the pool"* ]]
 	equal copies "$(holders)" "a a a d d d"
 }

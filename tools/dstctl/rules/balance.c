@@ -105,7 +105,7 @@ void begin_evacuation(struct cluster_view *view, const bool *named)
 
 	for (i = 0, m = view->machines; i < view->nr; i++, m++) {
 		m->is_old = false;
-		m->unwanted = named && !named[i];
+		view->unwanted[i] = named && !named[i];
 		if (named && named[i]) {
 			m->maintenance = false;
 			m->evacuated = false;

@@ -99,14 +99,16 @@ uint32_t count_in_zone(const struct cluster_view *view, const struct wish *wish,
 	return count;
 }
 
-static enum lack lack_for_any(const struct machine_view *m)
+static enum lack lack_for_any(const struct cluster_view *view, int machine)
 {
+	const struct machine_view *m = &view->machines[machine];
+
 	if (m->state != MACHINE_WELL)
 		return m->state == MACHINE_AWAY ? LACK_ANSWER :
 		       m->state == MACHINE_NO_POOL ? LACK_POOL : LACK_WORKING_POOL;
 	if (m->maintenance)
 		return LACK_MAINTENANCE;
-	if (m->unwanted)
+	if (view->unwanted[machine])
 		return LACK_WANTED;
 	if (m->second_site)
 		return LACK_SECOND_SITE;
@@ -116,10 +118,11 @@ static enum lack lack_for_any(const struct machine_view *m)
 enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int machine)
 {
 	const struct machine_view *m = &view->machines[machine];
+	enum lack lack = lack_for_any(view, machine);
 	uint8_t marks = wish->marks[machine];
 
-	if (lack_for_any(m) && !(wish->ordered && lack_for_any(m) == LACK_EVACUATED))
-		return lack_for_any(m);
+	if (lack && !(wish->ordered && lack == LACK_EVACUATED))
+		return lack;
 	if (marks & (MARK_COPY | MARK_WITNESS | MARK_TAKEN))
 		return LACK_TAKEN;
 	if (!pool_for(m, wish))
@@ -166,7 +169,7 @@ static void rank(const struct cluster_view *view, const struct wish *wish, int m
 	uint8_t marks = wish->marks[machine];
 	bool copy = !wish->witness;
 
-	*keys++ = lack_for_any(m) || !pool_for(m, wish);
+	*keys++ = lack_for_any(view, machine) || !pool_for(m, wish);
 	*keys++ = copy && marks & MARK_CLIENT;
 	*keys++ = count_in_zone(view, wish, machine);
 	*keys++ = copy && wish->services && !(marks & MARK_SERVICES);

@@ -39,7 +39,6 @@ struct pool_view {
  * @state:	whether any of its pools can be used
  * @maintenance: it may be away on purpose
  * @evacuated:	the operator has emptied it
- * @unwanted:	the operator has named other machines for the command
  * @second_site: it has asynchronous copies, so it may be far away
  * @healed_away: it had nodes, and all of them were rebuilt elsewhere
  * @is_old:	it has DST 1.0, which lets each copy stand by
@@ -56,7 +55,6 @@ struct machine_view {
 	enum machine_state state;
 	bool maintenance;
 	bool evacuated;
-	bool unwanted;
 	bool second_site;
 	bool healed_away;
 	bool is_old;
@@ -72,12 +70,14 @@ struct machine_view {
  * struct cluster_view - all machines
  * @nr:		their number
  * @machines:	the first one is this machine
+ * @unwanted:	for each of them: the operator has named other machines for the command
  * @heals:	healing is on
  * @heal_after_ms: for so long, a lost node may return
  */
 struct cluster_view {
 	int nr;
 	struct machine_view machines[MAX_MACHINES];
+	bool unwanted[MAX_MACHINES];
 	bool heals;
 	uint64_t heal_after_ms;
 };

@@ -62,7 +62,7 @@ static int look(struct plan *p)
 	p->e.tag = *p->from->pool ? p->from->pool : p->from->name;
 	p->e.allowed = kept(json_array());
 	for (i = 0, m = p->survey.view.machines; i < cluster->nr; i++, m++)
-		if (!m->unwanted && !m->second_site && &cluster->all[i] != p->from)
+		if (!p->survey.view.unwanted[i] && !m->second_site && &cluster->all[i] != p->from)
 			json_array_extend(p->e.allowed, WORDS(cluster->all[i].pool));
 	i = readable_pools(p->from);
 	p->is_readable = i && i == json_array_size(pools_in(p->from->result));
