@@ -250,7 +250,8 @@ static int note_wait(struct loop *l)
 	l->outcome->text = d.wait == WAIT_COPYING ? textf("%s at %s", text, target_name(l)) : text;
 	/* A move that stands still gets stale, and leaves its turn to other volumes. */
 	if ((d.wait != WAIT_COPYING && d.wait != WAIT_SLOT) ||
-	    json_flag(l->vol->volume, "resync_deferred") ||
+	    json_flag(l->vol->volume, "resync_deferred") || l->volume.activity ||
+	    why_no_progress(l->vol->volume, node_in(l->vol->volume, l->volume.move.successor)) ||
 	    json_number(l->entry, "serial") + RENEW_SECONDS > (uint64_t)time(NULL))
 		return 0;
 	return store_phase(l->vol, l->volume.move.phase);
