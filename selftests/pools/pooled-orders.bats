@@ -75,6 +75,33 @@ interrupted() {
 	inside a bash -c 'exec 3<> /dev/tcp/b/22; sleep 1.5' 3>&- 4>&- &
 	sleep 0.1
 	run -0 on a machine evacuate b
-	[[ $output == *'moving its copy to c'* && $output != *"can't read the pool"* ]]
+	[[ $output == *'moving its copy to c'* ]]
+	[[ $output != *"can't read the pool"* ]]
 	equal copies "$(holders)" "a a a d d d"
+}
+
+@test "a dry run tells the moves that an interrupted evacuation has begun or planned" {
+	local n
+	pools a b c
+	for n in 1 2 3 4 ''; do on a volume create "v$n" --size 20M --on a,b; done
+	for n in 1 2 3 4; do
+		dd if=/dev/urandom of="$(device_of a "v$n")" bs=1M count=8 oflag=direct status=none
+		on a volume set "v$n" --resync-limit 64k
+	done
+	interrupted machine evacuate b --to c
+	on a machine evacuate b --to c --dry-run --json > "$BATS_TEST_TMPDIR/plan"
+	equal targets "$(jq -j '.volumes[].to' "$BATS_TEST_TMPDIR/plan")" ccccc
+}
+
+@test "refused commands leave the primary and an earlier replacement alone" {
+	pools a b w c d
+	pair
+	run -1 on a machine evacuate a --to b
+	[[ $output != *'is the primary now'* ]]
+	interrupted node replace v 1 --on c
+	run -1 on a node replace v 1 --on d
+	on a volume set v --resync-limit none
+	tick a
+	equal places "$(places a)" a,c/w
+	runs_on c v
 }

@@ -16,9 +16,6 @@ static int store_order(const struct move *move)
 	struct pooled *vol = move->vol;
 	json_t *changes = kept(json_object()), *entry;
 
-	if (json_is(entry_of(vol), "cause", "order") && json_is(entry_of(vol), "phase", "begun") &&
-	    json_is(entry_of(vol), "pool", move->to->pool))
-		return 0;
 	entry = edit_setting(&vol->cluster, changes, textf("move:%s", vol->uuid));
 	set_phase(entry, MOVE_NONE);
 	set_phase(entry, MOVE_BEGUN);
@@ -32,17 +29,30 @@ static int store_order(const struct move *move)
 	return store_settings(&vol->cluster, changes);
 }
 
-/* Like move_begin(). The volume has no other move. */
+/* @before is an earlier entry of the volume, or NULL. */
+static int restore_move(struct pooled *vol, json_t *before)
+{
+	json_t *changes = kept(json_object());
+	json_t *entry = edit_setting(&vol->cluster, changes, textf("move:%s", vol->uuid));
+
+	set_phase(entry, MOVE_NONE);
+	json_object_del(before, "serial");
+	json_object_update(entry, before);
+	return store_settings(&vol->cluster, changes);
+}
+
+/* Like move_begin(). The order takes the place of an earlier move, unless it is refused. */
 int order_begin(const struct move *move)
 {
 	struct pooled *vol = move->vol;
+	json_t *before = kept(json_deep_copy(entry_of(vol)));
 
 	if (move_check_target(move) || store_order(move))
 		return EXIT_REFUSED;
 	if (!move_begin(move))
 		return 0;
 	if (vol->volume && !node_on(vol, move->to))
-		store_phase(vol, MOVE_NONE);
+		restore_move(vol, before);
 	return EXIT_REFUSED;
 }
 
@@ -51,8 +61,12 @@ int order_complete(const struct move *move)
 {
 	struct outcome outcome = { .quiet = true };
 	struct pooled *vol = move->vol;
+	const json_t *entry = entry_of(vol);
+	bool is_stored = json_is(entry, "cause", "order") && json_is(entry, "phase", "begun") &&
+			 json_is(entry, "pool", move->to->pool);
 
-	if (store_order(move) || mark_ready(vol, move->to) || await_move(vol, &outcome))
+	if ((!is_stored && store_order(move)) || mark_ready(vol, move->to) ||
+	    await_move(vol, &outcome))
 		return EXIT_REFUSED;
 	if (is_current(node_on(vol, move->to)))
 		return 0;
@@ -68,8 +82,8 @@ int order_complete(const struct move *move)
  * @moved:	is set if the move was that very one, and is complete
  *
  * A rebuild that has begun is completed first, unless the person wants another machine for it.
- * So is an earlier order, if it is about other nodes and makes progress; else its nodes stay as
- * they are. Any other move is dropped.
+ * So is an earlier order, if it is about other nodes and makes progress; else it stays until the
+ * caller stores another one. Any other move is dropped.
  *
  * Return: an exit status.
  */
@@ -90,7 +104,7 @@ int settle_move(struct pooled *vol, const json_t *node, bool agrees, bool *moved
 		return 0;
 	if (json_is(entry, "cause", "order")) {
 		if (!is_other || !(is_current(new) || json_is(new, "state", "syncing")))
-			return store_phase(vol, MOVE_NONE);
+			return 0;
 		return await_move(vol, &outcome) || reopen(vol);
 	}
 	if (!is_same && !goes_on && store_phase(vol, MOVE_DROPPED))

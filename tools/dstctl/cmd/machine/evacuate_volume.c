@@ -228,7 +228,11 @@ static int settle(struct task *t)
 	    (json_is(entry, "node", json_text(node, "uuid")) &&
 	     has_word(t->e->allowed, json_text(entry, "pool"))))
 		return 0;
-	return settle_move(&t->vol, node, false, &moved);
+	if (settle_move(&t->vol, node, false, &moved))
+		return EXIT_REFUSED;
+	entry = move_of(all_settings(&t->vol.cluster), t->vol.uuid);
+	return json_is(entry, "cause", "order") && !json_flag(node, "leaving") &&
+	       store_phase(&t->vol, MOVE_NONE);
 }
 
 /* Tells the job what the volume still needs. Its primary may have no pool, and so no hint. */
@@ -247,6 +251,21 @@ static void note_needs(struct task *t)
 		json_array_extend(machines, WORDS(primary));
 }
 
+/* Returns true if a machine that may get nodes has a pool, and no node of the volume. */
+static bool has_target(struct task *t)
+{
+	const struct machine *m;
+	const char *pool;
+	size_t i;
+
+	for (i = 0; (pool = word_at(t->e->allowed, i)); i++) {
+		m = cluster_locate(&t->vol.cluster, pool);
+		if (*pool && !(m && node_on(&t->vol, m)))
+			return true;
+	}
+	return false;
+}
+
 /* Hands over first: the old standbys have the services, and the link of the machine is spared. */
 static int prepare(struct task *t)
 {
@@ -256,7 +275,7 @@ static int prepare(struct task *t)
 		return EXIT_REFUSED;
 	if (!vol->primary)
 		return 0;
-	if (check_services(t) || settle(t) || (hand_over(t) && reopen(vol)))
+	if (check_services(t) || settle(t) || (has_target(t) && hand_over(t) && reopen(vol)))
 		return EXIT_REFUSED;
 	note_needs(t);
 	return 0;
@@ -269,6 +288,7 @@ static int await_node(struct task *t)
 	const char *pool = json_text(entry, "pool");
 	struct outcome outcome = { .quiet = true };
 	struct move move = { .vol = vol };
+	bool is_done;
 
 	if (json_is(entry, "node", json_text(node_on(vol, t->from), "uuid")) ||
 	    json_is(entry, "tag", textf("evacuates=%s", t->e->tag))) {
@@ -282,16 +302,40 @@ static int await_node(struct task *t)
 	if (!move.to)
 		return json_flag(move.old, "leaving") && await_removal(vol, move.old);
 	json_object_set_new(t->job, "to", json_string(move.to->name));
-	return (!outcome.moved && order_complete(&move)) || report_departures(vol) ||
+	/* The timer may have completed the order, and begun another move. */
+	is_done = outcome.moved || (!move.old && move_of(all_settings(&vol->cluster), vol->uuid));
+	return (!is_done && order_complete(&move)) || report_departures(vol) ||
 	       machine_run(&vol->cluster, move.to,
 			   WORDS("copy", "set", vol->copy, "--tag=evacuates=-"));
+}
+
+/* The command plans nothing for a volume that has a move, or whose node is leaving. */
+static int rehearse(struct task *t)
+{
+	struct pooled *vol = &t->vol;
+	const json_t *entry = move_of(all_settings(&vol->cluster), vol->uuid);
+	const json_t *node = node_on(vol, t->from);
+	const char *pool = json_text(entry, "pool");
+	const struct machine *to = find_successor(t);
+
+	if (!to && node && json_is(entry, "node", json_text(node, "uuid"))) {
+		if (cluster_require(&vol->cluster, WORDS(pool)))
+			return EXIT_REFUSED;
+		to = cluster_locate(&vol->cluster, pool);
+	}
+	if (to)
+		json_object_set_new(t->job, "to", json_string(to->name));
+	if (node && (to || entry))
+		progress(t, to ? textf("is moving to %s already", to->name) :
+				 "has another move, which would end first");
+	return detach(t) || (!node && check_nothing_left(t));
 }
 
 /* If the node is still there afterwards, the command plans another move. */
 static int complete(struct task *t)
 {
 	if (t->e->dry_run)
-		return t->vol.primary && (detach(t) || check_nothing_left(t));
+		return t->vol.primary && rehearse(t);
 	if (check_runs(&t->vol) || await_node(t))
 		return EXIT_REFUSED;
 	note_needs(t);
