@@ -221,19 +221,19 @@ static int redirect(struct loop *l)
 	return store_settings(&vol->cluster, changes);
 }
 
+/* The move ends even if the new machine can't take its role now. It would block each later one. */
 static int finish(struct loop *l)
 {
 	struct pooled *vol = l->vol;
 	struct machine *to = target(l);
-	bool usable = to && !why_unusable(to);
+	bool usable = to && !why_unusable(to), failed;
 
 	if ((to && !usable && note_update(vol, to)) || (usable && mark_ready(vol, to)) ||
 	    keep_startable(vol, to == vol->primary, NULL))
 		return EXIT_REFUSED;
-	if (usable && !json_flag(l->entry, "returns") &&
-	    (stand_by(vol, to) || take_first_snapshot(vol, to)))
-		return EXIT_REFUSED;
-	if (store_phase(vol, MOVE_NONE))
+	failed = usable && !json_flag(l->entry, "returns") &&
+		 (stand_by(vol, to) || take_first_snapshot(vol, to));
+	if ((failed && note_update(vol, to)) || store_phase(vol, MOVE_NONE) || failed)
 		return EXIT_REFUSED;
 	tell(l, "done", textf("the new node on %s is complete", target_name(l)));
 	l->outcome->moved = true;
