@@ -56,7 +56,8 @@ static const char *const texts[] = {
 	[DST_ADVICE_NOT_BLANK] = ". --overwrite destroys all data on it",
 	[DST_ADVICE_NOT_GIVEN] =
 		". Assemble the volume again with it, or use 'dstctl node replace'",
-	[DST_ADVICE_NOT_RUNNING] = ". If it is only stopped, 'dstctl volume assemble @' starts it",
+	[DST_ADVICE_NOT_RUNNING] =
+		". If it is only stopped, 'dstctl volume assemble @' starts it. In pools, 'dstctl machine list' shows where it runs",
 	[DST_ADVICE_OLD_COPY] =
 		". 'dstctl node clone' makes it a new volume. To overwrite it, also give a current copy",
 	[DST_ADVICE_OLD_SHARDS] =
