@@ -23,7 +23,7 @@
  * @memory:	see journal.h
  * @settings:	those of this machine
  * @volumes:	the status of its primaries in pools
- * @jobs:	the last one for each uuid. It is due again at "due_at", or with another "fingerprint"
+ * @jobs:	the last for each uuid. It is due again at "due_at", or with another "fingerprint"
  * @crew:	runs them
  */
 struct healer {
