@@ -26,7 +26,7 @@ endif
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c dstctl/*/*/*.c))
 objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
 objects += build/text.o build/text_file.o
-objects += build/blank.o build/proof.o build/record.o build/election.o
+objects += build/blank.o build/proof.o build/sums.o build/record.o build/election.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -35,7 +35,7 @@ ready_rules := 98-dst-ready.rules
 units := dst.service dst-leave.service dst-shutdown.service dst-monitor.service dst-metrics.service dst-metrics.timer \
 	 dst-scrub.service dst-scrub.timer dst-services@.service dst-services-kill@.service dst-services-failed@.service
 units += dst-lvm@.service
-units += dst-snapshot.service dst-snapshot.timer dst-sync.service dst-sync.timer
+units += dst-scrub-snapshots.service dst-snapshot.service dst-snapshot.timer dst-sync.service dst-sync.timer
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services
@@ -67,7 +67,7 @@ build/%.o: dstctl/%.c Makefile
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
 # The kernel module's codecs of the superblock and of the extent map.
-build/superblock.o build/blank.o build/proof.o: build/%.o: ../kmod/format/%.c Makefile | build
+build/superblock.o build/blank.o build/proof.o build/sums.o: build/%.o: ../kmod/format/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
@@ -127,7 +127,7 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/adv
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build
 
-build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/machine_options.o build/cmd/% build/cluster/% build/remote/% build/rules/% build/pool/%,$(objects)) | lib
+build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/%_options.o build/cmd/% build/cluster/% build/remote/% build/rules/% build/pool/%,$(objects)) | lib
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid \
 		-lkeyutils -lnettle -lsmartcols -Wl,-rpath-link,$(LIB)/build

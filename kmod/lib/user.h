@@ -31,7 +31,21 @@ static inline u64 div_u64_rem(u64 dividend, u32 divisor, u32 *remainder)
 	return dividend / divisor;
 }
 
-/* crc32c, Castagnoli, reflected, four bits at a time: small, and fast enough for fuzzing. */
+#ifdef __x86_64__
+__attribute__((target("sse4.2")))
+static inline u32 crc32c_words(u64 crc, const u8 *p, size_t words)
+{
+	u64 word;
+
+	for (; words; words--, p += sizeof(word)) {
+		memcpy(&word, p, sizeof(word));
+		crc = __builtin_ia32_crc32di(crc, word);
+	}
+	return (u32)crc;
+}
+#endif
+
+/* crc32c, Castagnoli, reflected. Without the CPU's instruction, it takes four bits at a time. */
 static inline u32 crc32c(u32 crc, const void *data, size_t len)
 {
 	static const u32 four[] = {
@@ -42,6 +56,13 @@ static inline u32 crc32c(u32 crc, const void *data, size_t len)
 	};
 	const u8 *p = data;
 
+#ifdef __x86_64__
+	if (__builtin_cpu_supports("sse4.2")) {
+		crc = crc32c_words(crc, p, len / 8);
+		p += len - len % 8;
+		len %= 8;
+	}
+#endif
 	while (len--) {
 		crc ^= *p++;
 		crc = crc >> 4 ^ four[crc & 15];

@@ -5,6 +5,7 @@
 #include "cmd/snapshot/snapshots.h"
 #include "commands.h"
 #include "machine_options.h"
+#include "snapshot_options.h"
 
 static const struct option_def no_options[] = { { 0 } };
 
@@ -64,6 +65,7 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "copies", .arg = "NUMBER", .help = "if DST chooses the machines (default 2)" },
 	{ .name = "parity", .arg = "DATA+PARITY", .help = "shards in place of copies, as in 4+2" },
 	{ .name = "class", .arg = "NAME", .help = "use only pools of this class, such as nvme" },
+	{ .name = "here", .help = "if DST chooses the machines: this one is the first choice" },
 	{ .name = "dry-run", .help = "only say which machines DST would choose, and why" },
 	{ .name = "uuid", .arg = "UUID", .help = "of the volume (default: a random one)" },
 	{ .name = "size", .arg = "SIZE",
@@ -482,14 +484,6 @@ static const struct option_def snapshot_rollback_options[] = {
 	{ 0 },
 };
 
-static const struct option_def copy_rollback_options[] = {
-	{ .name = "mark", .arg = "NUMBER", .needed = true,
-	  .help = "the state of the rollback, as the volume stores it; 0 ends it" },
-	{ .name = "from", .arg = "SOURCE",
-	  .help = "write the ranges from this snapshot in the pool, or from 'clone'" },
-	{ 0 },
-};
-
 static const struct option_def snapshot_create_options[] = {
 	{ .name = "for", .arg = "SECONDS",
 	  .help = "fail if writes would have to wait for longer, 1 to 60 (default 10)" },
@@ -586,20 +580,6 @@ static const struct option_def copy_remove_options[] = {
 	{ 0 },
 };
 
-static const struct option_def copy_snapshot_options[] = {
-	{ .name = "id", .arg = "ID",
-	  .help = "8 digits from 0 to f, the same on all machines (default: random ones)" },
-	{ .name = "copy-tag", .arg = "KEY=VALUE", .repeat = true,
-	  .help = "a tag of the copy. Saves reading the pool; only 'copy accept' checks the room" },
-	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
-	{ 0 },
-};
-
-static const struct option_def copy_accept_options[] = {
-	{ .name = "whole", .help = "also without a quiesce, if it can be started alone" },
-	{ 0 },
-};
-
 static const struct option_def copy_clone_options[] = {
 	{ .name = "uuid", .arg = "UUID", .needed = true, .help = "of the new volume" },
 	{ .name = "nodes", .arg = "NUMBERS",
@@ -607,6 +587,8 @@ static const struct option_def copy_clone_options[] = {
 	{ .name = "shared", .arg = "SECONDS",
 	  .help = "the new volume is shared, with this failover time; the same for all copies" },
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
+	{ .name = "twin", .arg = "N",
+	  .help = "if --nodes names this one's node several times: which one it is, from 0" },
 	{ 0 },
 };
 
@@ -732,15 +714,28 @@ const struct command all_commands[] = {
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk",
 	  node_wipe_options, node_wipe },
 	{ "snapshot", "create", "VOL NEW", 2, 2,
-	  "take a snapshot of a volume in pools, at one point in time on all machines",
+	  "take a snapshot of a volume in pools, or of VOL,VOL... at one point in time",
 	  snapshot_create_options, snapshot_create },
-	{ "snapshot", "list", "VOL", 1, 1, "list the snapshots of a volume, also of a deleted one",
-	  snapshot_options, snapshot_list },
+	{ "snapshot", "list", "[VOL]", 0, 1,
+	  "list the snapshots of all volumes, or of one that may be deleted", snapshot_list_options,
+	  snapshot_list },
+	{ "snapshot", "schedule", "VOL", 1, 1,
+	  "take snapshots regularly, and delete the old ones; or show that schedule",
+	  snapshot_schedule_options, snapshot_schedule },
+	{ "snapshot", "send", "VOL SNAP [SNAP]", 2, 3,
+	  "write a snapshot to standard output, or what differs from an old to a new one",
+	  snapshot_send_options, snapshot_send },
+	{ "snapshot", "receive", "VOL [NEW]", 1, 2,
+	  "make or update a volume from such a stream on standard input, and take that snapshot",
+	  snapshot_receive_options, snapshot_receive },
 	{ "snapshot", "open", "VOL SNAP", 2, 2,
 	  "give a snapshot a read-only device on this machine, and print its path",
 	  snapshot_options, snapshot_open },
 	{ "snapshot", "close", "VOL SNAP", 2, 2, "remove the device of a snapshot",
 	  snapshot_options, snapshot_close },
+	{ "snapshot", "scrub", "[VOL]", 0, 1,
+	  "verify the snapshots on this machine. DST then repairs the damaged ones", no_options,
+	  snapshot_scrub },
 	{ "snapshot", "auto", "[VOL]", 0, 1,
 	  "renew the snapshot of each asynchronous copy in the pool. A timer runs this", no_options,
 	  snapshot_auto },
@@ -818,6 +813,17 @@ const struct command all_commands[] = {
 	  copy_remove_options, copy_remove },
 	{ "copy", "snapshot", "COPY NAME", 2, 2, "take a snapshot of one copy in the pool",
 	  copy_snapshot_options, copy_snapshot },
+	{ "copy", "space", "", 0, 0, "print the bytes that only each snapshot here has",
+	  copy_space_options, copy_space },
+	{ "copy", "expect", "SNAPSHOT", 1, 1,
+	  "make and export a replica for another machine's snapshot", copy_expect_options,
+	  copy_expect },
+	{ "copy", "fill", "SNAPSHOT ADDRESS", 2, 2,
+	  "write the next part of a snapshot to its replica", copy_fill_options, copy_fill },
+	{ "copy", "adopt", "SNAPSHOT", 1, 1, "make a complete replica a snapshot",
+	  copy_adopt_options, copy_adopt },
+	{ "copy", "abandon", "SNAPSHOT", 1, 1, "remove an incomplete replica", no_options,
+	  copy_abandon },
 	{ "copy", "accept", "SNAPSHOT", 1, 1, "make a snapshot ready if it was taken in a quiesce",
 	  copy_accept_options, copy_accept },
 	{ "copy", "open", "SNAPSHOT", 1, 1, "give a snapshot in the pool a read-only device",

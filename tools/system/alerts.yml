@@ -180,6 +180,14 @@ groups:
           summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has returned wrong data"
           description: "DST has repaired it. Run 'dstctl volume scrub {{ $labels.volume }}' there. Replace the disk if the repairs go on."
 
+      - alert: DstSnapshotFailed
+        expr: dst_volume_schedule_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled snapshot of volume {{ $labels.volume }} on {{ $labels.instance }} has failed"
+          description: "'dstctl status {{ $labels.volume }}' there says why. DST tries again each minute."
+
       - alert: DstNoRoomForChecksums
         expr: dst_node_checksums_lack_bytes > 0
         for: 1h

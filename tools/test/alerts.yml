@@ -170,6 +170,16 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
         exp_samples: [{labels: '{alertname="DstNoRoomForChecksums"}', value: 1}]
+  - name: a scheduled snapshot that fails once needs nobody, but one that goes on failing does
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_schedule_failed{volume="v"}', values: 0 1 0 0 1x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{labels: '{alertname="DstSnapshotFailed"}', value: 1}]
   - name: one outage needs nobody, but many do; so does data that can't be read
     interval: 1m
     input_series:

@@ -46,7 +46,7 @@ int order_complete(const struct move *move);
 int settle_move(struct pooled *vol, const json_t *node, bool agrees, bool *moved);
 
 /* healer.c */
-int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct context *ctx,
-								   const char *name));
+bool heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct context *ctx,
+								    const char *name));
 
 #endif /* DSTCTL_CONVERGE_H */

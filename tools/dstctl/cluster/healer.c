@@ -275,10 +275,10 @@ static bool advance_all(struct healer *h)
  * @ctx:	the command line
  * @read_status: returns a new array of all volumes that run here
  *
- * Return: an exit status. What keeps a volume from healing is no error: the status tells that.
+ * Return: true if moves go on. What keeps a volume from healing is no error: the status tells that.
  */
-int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct context *ctx,
-								   const char *name))
+bool heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct context *ctx,
+								    const char *name))
 {
 	struct healer h = {
 		.ctx = ctx, .jobs = kept(json_object()), .crew = { .work = take_steps, .arg = &h },
@@ -289,7 +289,7 @@ int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct 
 	json_t *job;
 
 	if (lock < 0)
-		return 0;
+		return true;
 	h.memory = kept(memory_load());
 	json_object_set_new(h.memory, "volumes", json_object());
 	read_volumes(&h, kept(read_status(ctx, NULL)));
@@ -306,5 +306,5 @@ int heal_volumes(const struct context *ctx, json_t *(*read_status)(const struct 
 		take_result(&h, crew_wait(&h.crew, -1));
 	memory_store(h.memory);
 	close(lock);
-	return 0;
+	return now_ms() >= end;
 }

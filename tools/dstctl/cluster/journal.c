@@ -8,6 +8,8 @@
 #include "pool/words.h"
 
 #define MEMORY_FILE	LOCK_FOLDER "/healing.json"
+#define UPKEEP_FILE	LOCK_FOLDER "/snapshots.json"
+#define SCHEDULES_FILE	LOCK_FOLDER "/schedules.json"
 #define EVENTS_FILE	LOCK_FOLDER "/moves.log"
 #define MAX_EVENTS	(4 << 20)	/* bytes */
 
@@ -20,11 +22,19 @@ json_t *memory_load(void)
 	return memory;
 }
 
-/* The caller has the lock of the timer. Without the file, a node waits for its delay once more. */
+/* The caller has the lock for that file. */
+static void store(const json_t *memory, const char *path)
+{
+	const char *new = textf("%s.new", path);
+
+	if (!json_dump_file(memory, new, JSON_COMPACT))
+		rename(new, path);
+}
+
+/* Without the file, a node waits for its delay once more. */
 void memory_store(const json_t *memory)
 {
-	if (!json_dump_file(memory, MEMORY_FILE ".new", JSON_COMPACT))
-		rename(MEMORY_FILE ".new", MEMORY_FILE);
+	store(memory, MEMORY_FILE);
 }
 
 /* The next survey then gives that volume no node in that pool. */
@@ -45,6 +55,56 @@ void add_healing(json_t *volumes)
 			json_object_update(volume,
 					   json_object_get(json_object_get(memory, "volumes"),
 							   json_text(volume, "uuid")));
+	json_decref(memory);
+}
+
+json_t *upkeep_load(void)
+{
+	return load_json(UPKEEP_FILE) ?: json_object();
+}
+
+void upkeep_store(const json_t *memory)
+{
+	store(memory, UPKEEP_FILE);
+}
+
+json_t *schedules_load(void)
+{
+	return load_json(SCHEDULES_FILE) ?: json_object();
+}
+
+void schedules_store(const json_t *memory)
+{
+	store(memory, SCHEDULES_FILE);
+}
+
+/* Gives each primary of the status the problems of its snapshots. */
+void add_upkeep(json_t *volumes)
+{
+	json_t *memory = upkeep_load(), *all = json_object_get(memory, "volumes");
+	json_t *schedules = schedules_load(), *volume;
+	size_t i;
+
+	json_array_foreach(volumes, i, volume) {
+		if (json_is(volume, "state", "standby") || json_flag(volume, "raw"))
+			continue;
+		add_snapshot_problems(volume, json_object_get(all, json_text(volume, "uuid")));
+		add_schedule_problem(volume, json_object_get(schedules, json_text(volume, "uuid")));
+	}
+	json_decref(schedules);
+	json_decref(memory);
+}
+
+/* Gives a pool from pool_watch() the problems of its snapshots of deleted volumes. */
+void add_upkeep_of_deleted(json_t *pool)
+{
+	json_t *memory = upkeep_load(), *found;
+	const char *uuid;
+
+	json_object_foreach(json_object_get(memory, "volumes"), uuid, found)
+		if (json_flag(found, "deleted") &&
+		    json_find(json_object_get(pool, "snapshots"), "uuid", uuid))
+			add_snapshot_problems(pool, found);
 	json_decref(memory);
 }
 

@@ -18,6 +18,19 @@ void memory_store(const json_t *memory);
 void note_refusal(json_t *memory, const char *uuid, const char *pool);
 void add_healing(json_t *volumes);
 
+/*
+ * For snapshots, "volumes" has the result of assess_history() for each uuid, with "deleted",
+ * "why" the last attempt has failed, and "since" when a copy is missing. The next audit is "due_at"
+ * a time, or with another "fingerprint".
+ */
+json_t *upkeep_load(void);
+void upkeep_store(const json_t *memory);
+/* For each uuid, the last job of its schedule. */
+json_t *schedules_load(void);
+void schedules_store(const json_t *memory);
+void add_upkeep(json_t *volumes);
+void add_upkeep_of_deleted(json_t *pool);
+
 void log_move(const json_t *volume, const json_t *node, const char *state, const char *reason);
 json_t *read_moves(long *position);
 

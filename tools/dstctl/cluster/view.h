@@ -7,6 +7,7 @@
  * - "cluster":		"heal" and "heal_after", in seconds
  * - "machine:HOST":	"zone", "maintenance" and "evacuated"
  * - "volume:UUID":	"heal"
+ * - "schedule:UUID":	"hourly", "daily", "weekly" and "monthly"
  * - "move:UUID":	"phase", "cause", "reason", the uuid of the old "node", the id of the new
  *			"pool" and its "address", "in_place", "witness", the "spare" copies, a "tag"
  *			for the new copy, and "returns" as in struct move

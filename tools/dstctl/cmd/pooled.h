@@ -31,6 +31,11 @@ int copy_accept(struct context *ctx);
 int copy_open(struct context *ctx);
 int copy_close(struct context *ctx);
 int copy_diff(struct context *ctx);
+int copy_space(struct context *ctx);
+int copy_expect(struct context *ctx);
+int copy_fill(struct context *ctx);
+int copy_adopt(struct context *ctx);
+int copy_abandon(struct context *ctx);
 int pooled_create(struct context *ctx);
 int pooled_resize(struct context *ctx);
 int pooled_replace(struct context *ctx);
@@ -51,6 +56,8 @@ int volume_delete(struct context *ctx);
 int snapshot_auto(struct context *ctx);
 
 /* copy.c */
+int choose_key(const struct context *ctx, const struct pool *pool, const char *name, json_t *tags);
+int open_for_copy(const char *word, const json_t *tags, struct pool *pool);
 const json_t *ready_snapshot(const struct pool *pool, const char *name);
 
 /* copy_diff.c */

@@ -6,6 +6,9 @@
  * With parity, the number of shards can't fall. So the other nodes stay as members without a disk
  * or a vote, until the operator replaces them.
  *
+ * A node takes part twice if its snapshot was copied to another machine. These twins become two
+ * nodes with the same slots.
+ *
  * Each machine computes the same record, without asking another one. The new map goes to the side
  * that is not in use. So the first superblock changes everything at once.
  */
@@ -25,7 +28,9 @@
  * @request:	what the operator wants
  * @uuid:	of the new volume
  * @stays:	for each index of @old, whether the clone has that node
- * @index:	and its index there
+ * @twins:	how often it has it more than once
+ * @nr_twins:	the sum of these
+ * @index:	and its first index there
  * @map:	the map of @old, and then that of @new
  * @old:	the superblock that the disk has
  * @new:	the one that it gets
@@ -35,6 +40,8 @@ struct cloning {
 	const struct clone_request *request;
 	uuid_t uuid;
 	bool stays[DST_DISK_MAX_NODES];
+	u8 twins[DST_DISK_MAX_NODES];
+	u32 nr_twins;
 	u32 index[DST_DISK_MAX_NODES];
 	struct dstb_map map;
 	struct dstb_super old;
@@ -59,6 +66,12 @@ static int choose_node(struct cloning *c, unsigned long number)
 		return refuse("--nodes: node %lu was not in sync. Leave it out", number);
 	if (i != c->old.index && !c->request->uuid)
 		return refuse("several nodes need the same new --uuid. 'uuidgen' makes one");
+	if (c->stays[i] && (dstb_has_parity(&c->old.geo) || !c->request->uuid ||
+			    c->map.used[i] < c->map.geo.nr_extents ||
+			    !dstb_label_is_quiesced(&c->old.label)))
+		return refuse("--nodes: node %lu is named twice", number);
+	c->twins[i] += c->stays[i];
+	c->nr_twins += c->stays[i];
 	c->stays[i] = true;
 	return 0;
 }
@@ -66,7 +79,7 @@ static int choose_node(struct cloning *c, unsigned long number)
 static int choose_nodes(struct cloning *c)
 {
 	const char *next = c->request->nodes;
-	unsigned long number;
+	unsigned long number, count = 0;
 	char *end;
 
 	if (dstb_has_parity(&c->old.geo) && (!next || !dstb_label_is_quiesced(&c->old.label)))
@@ -79,8 +92,11 @@ static int choose_nodes(struct cloning *c)
 			return refuse("--nodes: '%s' is not a list such as 0,1", c->request->nodes);
 		if (choose_node(c, number))
 			return EXIT_REFUSED;
+		if (++count > c->old.geo.copies && c->nr_twins)
+			return refuse("--nodes: volume %s had only %u copies", c->old.name,
+				      c->old.geo.copies);
 	}
-	if (!c->stays[c->old.index])
+	if (!c->stays[c->old.index] || c->request->twin > c->twins[c->old.index])
 		return refuse("'%s' is node %u, and --nodes does not name it", c->path,
 			      dstb_super_number(&c->old));
 	if (!dstb_map_covers(&c->map, c->stays, c->old.label.record.nr, DSTB_ANY_NODE))
@@ -108,34 +124,37 @@ static int check_is_snapshot(const struct cloning *c)
  * Derives the new uuid of node @i. It depends on the generation and on the set of cloned nodes. So
  * a snapshot from another point in time, or one cloned with other --nodes, is no member.
  */
-static void derive_uuid(const struct cloning *c, u32 i, uuid_t uuid)
+static void derive_uuid(const struct cloning *c, u32 i, u32 twin, uuid_t uuid)
 {
 	const struct dstb_gen *gen = &c->old.label.record.gen;
 	struct {
 		struct dst_disk_gen gen;
 		uuid_t node;
-		bool stays[DST_DISK_MAX_NODES];
+		u8 times[DST_DISK_MAX_NODES];
 	} seed = { .gen = { cpu_to_le64(gen->term), cpu_to_le64(gen->index) } };
+	u32 k;
 
 	uuid_copy(seed.node, c->old.nodes[i].uuid);
-	memcpy(seed.stays, c->stays, sizeof(seed.stays));
+	seed.node[0] ^= (u8)twin;
+	for (k = 0; k < DST_DISK_MAX_NODES; k++)
+		seed.times[k] = (u8)(c->stays[k] + c->twins[k]);
 	uuid_generate_sha1(uuid, c->uuid, (const char *)&seed, sizeof(seed));
 }
 
-static void add_node(struct cloning *c, u32 i)
+static void add_node(struct cloning *c, u32 i, u32 twin)
 {
 	const struct dstb_super_node *old = &c->old.nodes[i];
 	struct dstb_record *record = &c->new.label.record;
 	u32 n = record->nr++;
 
-	c->index[i] = n;
+	c->index[i] = n - twin;
 	c->new.nodes[n] = (struct dstb_super_node) {
 		.size = old->size, .weight = old->weight, .zone = old->zone, .number = (u8)n,
 	};
-	derive_uuid(c, i, c->new.nodes[n].uuid);
+	derive_uuid(c, i, twin, c->new.nodes[n].uuid);
 	record->entries[n] = (struct dstb_entry) {
 		.gen = record->gen, .flags = DST_DISK_NODE_IN_SYNC, .votes = DST_DISK_VOTE,
-		.machine = c->old.label.record.entries[i].machine,
+		.machine = twin ? 0 : c->old.label.record.entries[i].machine,
 	};
 	if (c->stays[i])
 		return;
@@ -146,15 +165,16 @@ static void add_node(struct cloning *c, u32 i)
 static void make_record(struct cloning *c)
 {
 	struct dstb_record *record = &c->new.label.record;
-	u32 i;
+	u32 i, twin;
 
 	c->new.label.promised = FIRST_TERM;
 	record->gen = (struct dstb_gen) { FIRST_TERM, c->old.label.record.gen.index };
 	record->map_gen = record->gen;
 	for (i = 0; i < c->old.label.record.nr && !dstb_record_is_witness(&c->old.label.record, i);
 	     i++)
-		if (c->stays[i] || dstb_has_parity(&c->old.geo))
-			add_node(c, i);
+		for (twin = 0; (c->stays[i] || dstb_has_parity(&c->old.geo)) && twin <= c->twins[i];
+		     twin++)
+			add_node(c, i, twin);
 	/*
 	 * Where the bitmap says so, several copies may differ, for example after a failed write.
 	 * Without a quiesce, the checksums there may be older than the data.
@@ -164,7 +184,7 @@ static void make_record(struct cloning *c)
 	/* Otherwise "sites" would make each node that is added without a zone asynchronous. */
 	if (record->nr == 1)
 		c->new.nodes[0].zone = 0;
-	c->new.index = c->index[c->old.index];
+	c->new.index = c->index[c->old.index] + c->request->twin;
 	c->new.next_number = (u8)record->nr;
 	uuid_copy(c->new.node, c->new.nodes[c->new.index].uuid);
 }
@@ -202,8 +222,9 @@ static void lower_min_copies(struct cloning *c)
 	struct dstb_super_param *param = find_param(&c->new, "min_copies");
 	struct dstb_geometry *geo = &c->new.geo;
 
-	while (!dstb_map_has_copies(&c->map, c->stays, c->old.label.record.nr, DSTB_ANY_NODE,
-				    geo->min_copies))
+	while (geo->min_copies > c->nr_twins &&
+	       !dstb_map_has_copies(&c->map, c->stays, c->old.label.record.nr, DSTB_ANY_NODE,
+				    geo->min_copies - c->nr_twins))
 		geo->min_copies--;
 	if (param && param->value > geo->min_copies)
 		param->value = geo->min_copies;
@@ -212,7 +233,7 @@ static void lower_min_copies(struct cloning *c)
 static void make_map(struct cloning *c)
 {
 	struct dstb_extent from, to;
-	u32 extent, node, slot, k;
+	u32 extent, node, twin, k;
 
 	for (extent = 0; extent < c->map.geo.nr_extents; extent++) {
 		dstb_map_get(&c->map, extent, &from);
@@ -220,9 +241,9 @@ static void make_map(struct cloning *c)
 		to.nr = 0;
 		for (k = 0; k < from.nr; k++) {
 			node = dstb_slot_node(from.slots[k]);
-			slot = dstb_slot(c->index[node], dstb_slot_index(from.slots[k]));
-			if (c->stays[node])
-				dstb_extent_add(&to, slot, 0);
+			for (twin = 0; c->stays[node] && twin <= c->twins[node]; twin++)
+				dstb_extent_add(&to, dstb_slot(c->index[node] + twin,
+							       dstb_slot_index(from.slots[k])), 0);
 		}
 		dstb_map_set(&c->map, extent, &to);
 	}

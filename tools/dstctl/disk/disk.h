@@ -90,6 +90,7 @@ bool disk_write_supers(int fd, struct dstb_super *super);
  * @name:	its name
  * @uuid:	its uuid, or NULL for a random one
  * @nodes:	the numbers of the nodes whose snapshots it has, as in "0,2"; NULL: only this one
+ * @twin:	if @nodes names the node of this disk several times, which of them it is, from 0
  * @force:	the caller knows that the disk is a snapshot
  * @shared_ms:	the volume is shared, and has this failover time; or 0
  */
@@ -97,6 +98,7 @@ struct clone_request {
 	const char *name;
 	const char *uuid;
 	const char *nodes;
+	u32 twin;
 	bool force;
 	u32 shared_ms;
 };

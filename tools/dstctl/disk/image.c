@@ -8,10 +8,6 @@
 
 #include "disk/image.h"
 
-/* In place of a sector of the disk. */
-#define UNWRITTEN	UINT64_MAX
-#define NOWHERE		(UINT64_MAX - 1)	/* lost, or beyond the end */
-
 /* Appends a range, or extends the last one. Exits without memory: no range may be missing. */
 void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero)
 {
@@ -28,21 +24,69 @@ void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero)
 	ranges->all[ranges->nr++] = (struct range){ start, end, zero };
 }
 
+static int by_start(const void *a, const void *b)
+{
+	const struct range *x = a, *y = b;
+
+	return (x->start > y->start) - (x->start < y->start);
+}
+
+/* Sorts ranges, and widens them to multiples of @unit. None is marked as zero afterwards. */
+void ranges_tidy(struct ranges *ranges, uint64_t unit)
+{
+	struct range *all = ranges->all, *last = NULL;
+	size_t nr = ranges->nr, i;
+	uint64_t start, end;
+
+	if (nr)
+		qsort(all, nr, sizeof(*all), by_start);
+	for (ranges->nr = 0, i = 0; i < nr; i++) {
+		start = all[i].start / unit * unit;
+		end = roundup(all[i].end, unit);
+		if (last && start <= last->end) {
+			last->end = MAX(last->end, end);
+		} else if (start < end) {
+			last = &all[ranges->nr++];
+			*last = (struct range){ start, end, false };
+		}
+	}
+}
+
+uint64_t ranges_sectors(const struct ranges *ranges)
+{
+	uint64_t sectors = 0;
+	size_t i;
+
+	for (i = 0; i < ranges->nr; i++)
+		sectors += ranges->all[i].end - ranges->all[i].start;
+	return sectors;
+}
+
 /* Returns NULL, or what is wrong with the disk. The caller calls image_free() in any case. */
-const char *image_read(struct image *image, const char *path)
+const char *image_load(struct image *image, const char *path)
 {
 	enum dstb_disk_state state = disk_read_super(path, &image->super);
-	const struct dstb_geometry *geo = &image->super.geo;
 
 	image->map.entries = NULL;
 	if (state == DSTB_DISK_NEWER)
 		return "it needs a newer DST";
 	if (state != DSTB_DISK_VALID || disk_read_map(path, &image->super, &image->map) < 0)
 		return "its metadata can't be read";
+	return NULL;
+}
+
+/* Like image_load(), but the disk must have all data. */
+const char *image_read(struct image *image, const char *path)
+{
+	const struct dstb_geometry *geo = &image->super.geo;
+	const char *why = image_load(image, path);
+
+	if (why)
+		return why;
 	if (dstb_has_parity(geo))
 		return "with parity, no disk can be read alone. Use 'dstctl volume clone'";
 	if (geo->columns > 1 || image->map.used[image->super.index] < geo->nr_extents)
-		return "it has stripes, or only a part of the volume";
+		return "it has stripes, or only a part of the volume. Use 'dstctl volume clone'";
 	return NULL;
 }
 
@@ -53,8 +97,9 @@ void image_free(struct image *image)
 }
 
 /* Returns true if @sector is in the list of lost ones. Lowers @end to where that may change. */
-static bool is_lost(const struct dstb_super *super, uint64_t sector, uint64_t *end)
+bool image_is_lost(const struct image *image, uint64_t sector, uint64_t *end)
 {
+	const struct dstb_super *super = &image->super;
 	const struct dstb_super_lost *lost;
 
 	/* Entries for mismatched sectors never match: their flag puts them beyond any volume. */
@@ -70,19 +115,19 @@ static bool is_lost(const struct dstb_super *super, uint64_t sector, uint64_t *e
 }
 
 /* Returns where the disk has a sector of the volume. Lowers @end to the end of that run. */
-static uint64_t locate(const struct image *image, uint64_t sector, uint64_t *end)
+uint64_t image_locate(const struct image *image, uint64_t sector, uint64_t *end)
 {
 	const struct dstb_geometry *geo = &image->map.geo;
 	struct dstb_extent extent;
 
 	if (sector >= geo->capacity)
-		return NOWHERE;
+		return IMAGE_NOWHERE;
 	*end = MIN(*end, MIN(geo->capacity, sector + dstb_map_alike(&image->map, sector)));
 	dstb_map_get(&image->map, (u32)(sector >> geo->shift), &extent);
-	if (extent.flags & DST_DISK_EXTENT_LOST || is_lost(&image->super, sector, end))
-		return NOWHERE;
+	if (extent.flags & DST_DISK_EXTENT_LOST || image_is_lost(image, sector, end))
+		return IMAGE_NOWHERE;
 	if (!dstb_map_has_data(&image->map, sector))
-		return UNWRITTEN;
+		return IMAGE_UNWRITTEN;
 	return dstb_slot_sector(geo, extent.slots[dstb_extent_find(&extent, image->super.index)]) +
 	       sector % dstb_extent_sectors(geo, 1);
 }
@@ -94,17 +139,18 @@ void image_print_table(const struct image *image, const char *path, FILE *out)
 
 	for (start = 0; start < size; start = end) {
 		end = size;
-		at = locate(image, start, &end);
+		at = image_locate(image, start, &end);
 		for (; end < size; end = next) {
 			next = size;
-			if (locate(image, end, &next) != (at < NOWHERE ? at + end - start : at))
+			if (image_locate(image, end, &next) !=
+			    (at < IMAGE_NOWHERE ? at + end - start : at))
 				break;
 		}
 		fprintf(out, "%ju %ju ", (uintmax_t)start, (uintmax_t)(end - start));
-		if (at < NOWHERE)
+		if (at < IMAGE_NOWHERE)
 			fprintf(out, "linear %s %ju\n", path, (uintmax_t)at);
 		else
-			fputs(at == UNWRITTEN ? "zero\n" : "error\n", out);
+			fputs(at == IMAGE_UNWRITTEN ? "zero\n" : "error\n", out);
 	}
 }
 
@@ -112,7 +158,7 @@ void image_print_table(const struct image *image, const char *path, FILE *out)
  * Adds what @on_disk has in @len sectors from @at on. In the volume, these begin at @start. Zeroes
  * are no change if they @were_zero.
  */
-static void translate(const struct ranges *on_disk, uint64_t at, uint64_t len, uint64_t start,
+void ranges_translate(const struct ranges *on_disk, uint64_t at, uint64_t len, uint64_t start,
 		      bool were_zero, struct ranges *changes)
 {
 	size_t i = 0, above = on_disk->nr, middle;
@@ -145,12 +191,12 @@ void image_compare(const struct image *old, const struct image *new, const struc
 
 	for (start = 0; start < size; start = end) {
 		end = size;
-		at = locate(new, start, &end);
-		was_at = locate(old, start, &end);
-		if (at < NOWHERE)
-			translate(at == was_at ? &delta->changed : &delta->contents, at,
-				  end - start, start, was_at == UNWRITTEN, changes);
-		else if (at == NOWHERE || at != was_at)
-			ranges_add(changes, start, end, at == UNWRITTEN);
+		at = image_locate(new, start, &end);
+		was_at = image_locate(old, start, &end);
+		if (at < IMAGE_NOWHERE)
+			ranges_translate(at == was_at ? &delta->changed : &delta->contents, at,
+					 end - start, start, was_at == IMAGE_UNWRITTEN, changes);
+		else if (at == IMAGE_NOWHERE || at != was_at)
+			ranges_add(changes, start, end, at == IMAGE_UNWRITTEN);
 	}
 }

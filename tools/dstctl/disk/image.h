@@ -7,6 +7,10 @@
 
 #include "disk/disk.h"
 
+/* In place of a sector of the disk. */
+#define IMAGE_UNWRITTEN	UINT64_MAX
+#define IMAGE_NOWHERE	(UINT64_MAX - 1)	/* lost, or beyond the end */
+
 /**
  * struct image - the metadata of one such disk. It is too large for the stack
  * @super:	its superblock
@@ -50,7 +54,14 @@ struct disk_delta {
 };
 
 void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero);
+void ranges_tidy(struct ranges *ranges, uint64_t unit);
+uint64_t ranges_sectors(const struct ranges *ranges);
+void ranges_translate(const struct ranges *on_disk, uint64_t at, uint64_t len, uint64_t start,
+		      bool were_zero, struct ranges *changes);
+const char *image_load(struct image *image, const char *path);
+bool image_is_lost(const struct image *image, uint64_t sector, uint64_t *end);
 const char *image_read(struct image *image, const char *path);
+uint64_t image_locate(const struct image *image, uint64_t sector, uint64_t *end);
 void image_free(struct image *image);
 void image_print_table(const struct image *image, const char *path, FILE *out);
 void image_compare(const struct image *old, const struct image *new, const struct disk_delta *delta,

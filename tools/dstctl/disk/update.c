@@ -59,7 +59,7 @@ static bool next_run(const struct block *b, chunk_test *test, size_t *pos, struc
 {
 	struct block chunk;
 
-	for (run->len = 0; *pos < b->len; *pos += chunk.len) {
+	for (*run = part_of(b, 0, 0); *pos < b->len; *pos += chunk.len) {
 		chunk = part_of(b, *pos, UPDATE_CHUNK);
 		if (test(&chunk))
 			*run = part_of(b, *pos - run->len, run->len + chunk.len);
@@ -74,17 +74,21 @@ static bool read_source(const struct job *job, const struct block *b)
 	size_t len = (size_t)MIN(b->len, sub_sat(job->source_size, b->at));
 
 	memset(b->wanted + len, 0, b->len - len);
-	return pread(job->update->source, b->wanted, len, (off_t)b->at) == (ssize_t)len;
+	if (pread(job->update->source, b->wanted, len, (off_t)b->at) != (ssize_t)len)
+		return false;
+	if (job->update->screen)
+		job->update->screen(job->update->arg, b->at, b->wanted, len);
+	return true;
 }
 
 /* What can't be read counts as different. The write then repairs it. */
-static void read_target(const struct job *job, const struct block *b)
+static void read_target(const struct job *job, const struct block *b, bool blind)
 {
 	size_t i;
 
-	if (pread(job->update->target, b->found, b->len, (off_t)b->at) == (ssize_t)b->len)
+	if (!blind && pread(job->update->target, b->found, b->len, (off_t)b->at) == (ssize_t)b->len)
 		return;
-	for (i = 0; i < b->len; i++)
+	for (i = 0; i < b->len; i += UPDATE_CHUNK)
 		b->found[i] = (char)~b->wanted[i];
 }
 
@@ -98,7 +102,7 @@ static void free_zeroes(const struct job *job, const struct block *b)
 		if (!differs(&run))
 			continue;
 		ioctl(job->update->target, BLKDISCARD, (uint64_t []){ run.at, run.len });
-		read_target(job, &run);
+		read_target(job, &run, false);
 	}
 }
 
@@ -109,13 +113,14 @@ static void update_target(struct job *job, const struct block *b)
 	int error = 0;
 	ssize_t len;
 
-	read_target(job, b);
+	read_target(job, b, job->update->blind);
 	while (next_run(b, differs, &pos, &run))
 		changed += run.len;
 	if (!changed)
 		return;
-	free_zeroes(job, b);
-	for (pos = 0; !error && next_run(b, differs, &pos, &run);) {
+	if (!job->update->dry_run)
+		free_zeroes(job, b);
+	for (pos = 0; !error && !job->update->dry_run && next_run(b, differs, &pos, &run);) {
 		len = pwrite(job->update->target, run.wanted, run.len, (off_t)run.at);
 		if (len != (ssize_t)run.len)
 			error = len < 0 ? errno : EIO;
@@ -138,6 +143,8 @@ static void update_readable_chunks(struct job *job, const struct block *b)
 			update_target(job, &chunk);
 			continue;
 		}
+		if (update->screen)
+			update->screen(update->arg, chunk.at, NULL, chunk.len);
 		pthread_mutex_lock(&job->lock);
 		if (!update->unreadable || chunk.at < update->bad_offset)
 			update->bad_offset = chunk.at;
@@ -193,7 +200,7 @@ static void *work(void *arg)
 int disk_update(struct update *update)
 {
 	struct job job = { .update = update, .lock = PTHREAD_MUTEX_INITIALIZER };
-	size_t wanted = MIN(MAX_THREADS, MAX_MEMORY / 2 / update->block), nr = 0;
+	size_t wanted = MIN(update->threads ?: MAX_THREADS, MAX_MEMORY / 2 / update->block), nr = 0;
 	pthread_t threads[MAX_THREADS];
 
 	if (ioctl(update->source, BLKGETSIZE64, &job.source_size) ||

@@ -10,6 +10,7 @@
  *    share chunks: a copy, its snapshots, their clones, and so on.
  * 3. An earlier result, from the tag "counted", plus what later snapshots map. Writes raise the
  *    second bound, although they pin nothing.
+ * A replica (replica.c) counts like a snapshot, with the room that its writes may still take.
  */
 #include <string.h>
 #include <sys/param.h>
@@ -129,10 +130,15 @@ static void count_snapshots(const struct pool *pool, struct account *a)
 		raise_to(a->pinning, family_of(lv), 1);
 		if (was_auto)
 			renamed += mapped;
-		else if (lvm_number(lv, "transaction_id") < transaction)
+		else if (MAX(lvm_number(lv, "transaction_id"),
+			     lvm_number(lv, "since")) < transaction)
 			earlier += mapped;
 		else
 			later += mapped;
+	}
+	json_array_foreach(pool->replicas, i, lv) {
+		raise_to(a->pinning, family_of(lv), 1);
+		later += json_number(lv, "size");
 	}
 	a->counted = MIN(earlier, last) + later;
 	a->pinned = a->counted + renamed;
@@ -175,6 +181,10 @@ static void count(const struct pool *pool, struct account *a)
 			raise_to(a->reserves, json_text(copy, "uuid"), json_number(copy, "size"));
 	count_snapshots(pool, a);
 	count_filled(pool, a);
+	json_array_foreach(pool->replicas, i, copy) {
+		a->shareable += lvm_number(copy, "room");
+		a->pinned += lvm_number(copy, "room");
+	}
 }
 
 /* Returns the tag "counted", for an LV that has just got room. It is empty without snapshots. */

@@ -49,8 +49,9 @@ static bool parse_delta(const char *text, uint64_t chunk, struct disk_delta *del
 	return !strcmp(kind, "/superblock");
 }
 
-static int read_delta(const struct pool *pool, const json_t *old, const json_t *new,
-		      struct disk_delta *delta)
+/* The caller frees the ranges in @delta, which is zeroed, in any case. */
+int read_delta(const struct pool *pool, const json_t *old, const json_t *new,
+	       struct disk_delta *delta)
 {
 	const char *text;
 

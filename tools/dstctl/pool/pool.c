@@ -46,7 +46,7 @@ static json_t *copy_json(const json_t *row)
 	tag = copy_name(first_name(copy), json_text(copy, "uuid"));
 	if (strcmp(lv, lv_name(tag)))
 		tag = snapshot_name(copy);
-	if (strcmp(lv, lv_name(tag)))
+	if (strcmp(lv, lv_name(tag)) && strcmp(lv, textf(REPLICA_PREFIX "%s", tag)))
 		return NULL;
 	json_object_set_new(copy, "name", json_string(tag));
 	json_object_set_new(copy, "device",
@@ -74,6 +74,10 @@ static void add_lv(struct pool *pool, json_t *row)
 		return;
 	}
 	json_object_set(lv, "transaction_id", json_object_get(row, "transaction_id"));
+	if (!strncmp(json_text(row, "lv_name"), REPLICA_PREFIX, strlen(REPLICA_PREFIX))) {
+		json_array_append(pool->replicas, lv);
+		return;
+	}
 	json_object_set_new(lv, "open", json_boolean(is_block(snapshot_device(pool, lv))));
 	json_array_append(pool->snapshots, lv);
 }
@@ -124,6 +128,7 @@ bool pool_read(struct pool *pool)
 	*pool = (struct pool){ .path = pool->path, .config = pool->config };
 	pool->copies = kept(json_array());
 	pool->snapshots = kept(json_array());
+	pool->replicas = kept(json_array());
 	pool->lvs = kept(json_array());
 	rows = read_group(pool);
 	pool_find_repair(pool, rows);
@@ -252,14 +257,24 @@ static bool is_in_group(const char *path, const char *file)
 	json_t *config = load_json(file);
 	const char *dash = strrchr(path, '-');
 	char start[PATH_MAX];
+	bool is_replica = strstr(path, "/" REPLICA_PREFIX);
 
-	snprintf(start, sizeof(start), "/dev/%s/" LV_PREFIX, json_text(config, "group"));
+	snprintf(start, sizeof(start), "/dev/%s/%s", json_text(config, "group"),
+		 is_replica ? REPLICA_PREFIX : LV_PREFIX);
 	json_decref(config);
+	if (is_replica)
+		return !strncmp(path, start, strlen(start));
 	return !strncmp(path, start, strlen(start)) && dash >= path + strlen(start) &&
 	       strlen(dash + 1) == 8 && strspn(dash + 1, "0123456789abcdef") == 8;
 }
 
-/* Returns true if @path is that of a copy in a pool. This runs no LVM, and keeps no memory. */
+/* Such a volume lasts for some seconds, and is neither saved nor watched. */
+bool is_fill_volume(const struct dst_volume_info *info)
+{
+	return info->raw && !strncmp(info->name, FILL_VOLUME, strlen(FILL_VOLUME));
+}
+
+/* Returns true for the path of a copy or a replica. This runs no LVM, and keeps no memory. */
 bool is_pool_device(const char *path)
 {
 	json_t *files = pool_paths();

@@ -20,6 +20,8 @@
 #define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
 #define SPARE_PREFIX	"dst.spare."	/* a spare LV has the name of its copy after this */
 #define ROUND_PREFIX	"dst.move.round"	/* a snapshot for "copy move" */
+#define REPLICA_PREFIX	SNAPSHOT_PREFIX "fill+"	/* see replica.c */
+#define FILL_VOLUME	"dst-fill-"	/* the raw volume that writes to a replica */
 #define CLASS_TAG	"pool_class"	/* Kubernetes has "class" and "pool" for its own use */
 #define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
 #define MIB		1048576ULL
@@ -67,6 +69,7 @@ const char *program_run(const json_t *command);
  * @repaired:	LVM has repaired its metadata, and its LVs do not have their tag yet
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
  * @snapshots:	like @copies, with "thin_id", "open", and "cloning": the name of an incomplete clone
+ * @replicas:	likewise, for the snapshots that are on their way from another machine
  */
 struct pool {
 	const char *path;
@@ -81,6 +84,7 @@ struct pool {
 	bool repaired;
 	json_t *copies;
 	json_t *snapshots;
+	json_t *replicas;
 };
 
 struct pools {
@@ -155,6 +159,7 @@ void pool_unlock(void);
 const char *pool_lv(const struct pool *pool, const char *copy);
 json_t *pool_missing_keys(const struct pool *pool);
 json_t *pool_json(const struct pool *pool);
+bool is_fill_volume(const struct dst_volume_info *info);
 bool is_pool_device(const char *path);
 bool is_pooled(const struct context *ctx, const char *volume);
 bool runs_here(const struct dstb_super *super);

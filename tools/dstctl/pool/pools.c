@@ -77,9 +77,10 @@ struct pool *pool_with(struct pools *pools, const char *word)
 	struct pool *pool, *unreadable = NULL, *snapshots = NULL;
 
 	for (pool = pools->all; pool < pools_end(pools); pool++) {
-		if (!pool->error && lists(pool->copies, word))
+		if (!pool->error && (lists(pool->copies, word) ||
+				     json_find(pool->replicas, "name", word)))
 			return pool;
-		if (!pool->error && lists(pool->snapshots, word))
+		if (!pool->error && (lists(pool->snapshots, word) || lists(pool->replicas, word)))
 			snapshots = snapshots ?: pool;
 		if (pool->error && may_have(pool, word))
 			unreadable = unreadable ?: pool;

@@ -16,7 +16,7 @@ static const char *lv_of(const struct pool *pool, const json_t *snapshot)
 	return pool_lv(pool, json_text(snapshot, "name"));
 }
 
-static int activate(const struct pool *pool, const json_t *snapshot)
+int snapshot_activate(const struct pool *pool, const json_t *snapshot)
 {
 	return check_no_holes(snapshot) ||
 	       lvm(pool, WORDS("lvchange", "-ay", "-K", lv_of(pool, snapshot)));
@@ -25,6 +25,15 @@ static int activate(const struct pool *pool, const json_t *snapshot)
 static int deactivate(const struct pool *pool, const json_t *snapshot)
 {
 	return lvm(pool, WORDS("lvchange", "-an", lv_of(pool, snapshot)));
+}
+
+/* Undoes snapshot_activate(), unless somebody else reads the snapshot. That may be NULL. */
+void snapshot_release(const struct pool *pool, const json_t *snapshot)
+{
+	struct program program;
+
+	if (snapshot && !json_flag(snapshot, "open"))
+		lvm_run(pool, WORDS("lvchange", "-an", lv_of(pool, snapshot)), &program);
 }
 
 int check_snapshot_name(const char *name)
@@ -148,7 +157,7 @@ int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image 
 
 	if (json_flag(snapshot, "open") && json_flag(snapshot, "active"))
 		return read_active(snapshot, image);
-	status = activate(pool, snapshot) || read_active(snapshot, image);
+	status = snapshot_activate(pool, snapshot) || read_active(snapshot, image);
 	return deactivate(pool, snapshot) || status;
 }
 
@@ -178,13 +187,16 @@ static const char *add_ready_tags(const json_t *snapshot, const struct dstb_supe
 	return disk_why_inconsistent(super);
 }
 
-/* Returns NULL, or what is wrong. Unlike image_read(), this accepts a disk with shards. */
-static const char *read_new(const char *path, struct image *image)
+/* Returns NULL, or what is wrong. Only a snapshot that says so may be a part of its volume. */
+static const char *read_new(const json_t *snapshot, struct image *image)
 {
-	if (disk_read_super(path, &image->super) != DSTB_DISK_VALID ||
-	    !dstb_has_parity(&image->super.geo))
-		return image_read(image, path);
-	return disk_read_holdings(path, &image->super).known ? NULL : "its metadata can't be read";
+	const char *path = json_text(snapshot, "device");
+
+	if (lvm_number(snapshot, "parts") ||
+	    (disk_read_super(path, &image->super) == DSTB_DISK_VALID &&
+	     dstb_has_parity(&image->super.geo)))
+		return image_load(image, path);
+	return image_read(image, path);
 }
 
 /* Writes and other commands may have come between the first check of the room and the snapshot. */
@@ -214,9 +226,9 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 
 	if (json_is(snapshot, "state", "ready"))
 		return 0;
-	if (activate(pool, snapshot))
+	if (snapshot_activate(pool, snapshot))
 		return EXIT_REFUSED;
-	why = read_new(json_text(snapshot, "device"), &image);
+	why = read_new(snapshot, &image);
 	why = why ?: add_ready_tags(snapshot, &image.super, whole, tags);
 	image_free(&image);
 	json_object_set_new(tags, "mapped", json_sprintf("%ju", (uintmax_t)thin_mapped(snapshot)));
@@ -249,7 +261,7 @@ int snapshot_map(const struct pool *pool, const json_t *snapshot)
 	table = tmpfile();
 	if (!table)
 		return refuse("can't make a temporary file: %s", strerror(errno));
-	status = activate(pool, snapshot) || read_active(snapshot, &image);
+	status = snapshot_activate(pool, snapshot) || read_active(snapshot, &image);
 	if (!status)
 		image_print_table(&image, json_text(snapshot, "device"), table);
 	if (fflush(table) || ferror(table))
@@ -270,6 +282,12 @@ int snapshot_unmap(const struct pool *pool, const json_t *snapshot)
 	    (disk_is_busy(device) || dmsetup(pool, snapshot, "remove", "--retry", NULL)))
 		return refuse_with(EBUSY, "%s is in use. Unmount it, or end that use", device);
 	return json_flag(snapshot, "active") ? deactivate(pool, snapshot) : 0;
+}
+
+/* Returns a file that exists while a snapshot is open only for "snapshot send". */
+const char *sending_mark(const json_t *snapshot)
+{
+	return textf(LOCK_FOLDER "/sending-%s", json_text(snapshot, "name"));
 }
 
 /* Refuses a snapshot, which may be NULL, if a clone of it is incomplete. Needs no lock. */
@@ -329,6 +347,7 @@ static int remove_unfinished(const struct pool *pool, const char *volume)
  * @snapshot:	a ready one
  * @tags:	of the copy, with "volume" and "uuid"
  * @nodes:	as for disk_clone()
+ * @twin:	likewise
  * @shared_ms:	as for disk_clone()
  *
  * The LV gets the name of a copy only after it has got its new identity. So nothing can export it
@@ -337,11 +356,11 @@ static int remove_unfinished(const struct pool *pool, const char *volume)
  * Return: an exit status.
  */
 int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags, const char *nodes,
-		   u32 shared_ms)
+		   u32 twin, u32 shared_ms)
 {
 	const struct clone_request request = {
 		.name = json_text(tags, "volume"), .uuid = json_text(tags, "uuid"),
-		.nodes = nodes, .force = true, .shared_ms = shared_ms,
+		.nodes = nodes, .twin = twin, .force = true, .shared_ms = shared_ms,
 	};
 	const char *lv = pool_lv(pool, name_snapshot(tags));
 	/* A rollback only reads its clone. */

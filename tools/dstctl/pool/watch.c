@@ -33,6 +33,7 @@ static int describe(void *path)
 			json_object_set_new(json, "refusal", text_json(pool_refusal(&pool)));
 		json_object_set(json, "copies", pool.copies);
 		json_object_set(json, "snapshots", pool.snapshots);
+		json_object_set_new(json, "replicas", number_json(json_array_size(pool.replicas)));
 	} else {
 		json = json_pack("{s:o}", "error", text_json(pool.error));
 	}

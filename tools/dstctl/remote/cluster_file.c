@@ -84,7 +84,8 @@ static const char *check_settings(json_t *entries)
 	static const struct key_type keys[] = {
 		{ .name = "serial", .type = JSON_INTEGER, .is_long = true }, FLAG_KEY("heal"),
 		NUMBER_KEY("heal_after"), TEXT_KEY("zone"), FLAG_KEY("maintenance"),
-		FLAG_KEY("evacuated"), { 0 },
+		FLAG_KEY("evacuated"), NUMBER_KEY("hourly"), NUMBER_KEY("daily"),
+		NUMBER_KEY("weekly"), NUMBER_KEY("monthly"), { 0 },
 	};
 	const char *id, *why = NULL;
 	json_t *entry;

@@ -92,6 +92,7 @@ enum mark {
 	MARK_REFUSED	= 1 << 5,	/* the last attempt to give it a node has failed */
 	MARK_HERE	= 1 << 6,	/* the operator gives the command there */
 	MARK_SNAPSHOT	= 1 << 7,	/* it has the snapshot of a clone, which saves copying */
+	MARK_FIRST	= MARK_SNAPSHOT,	/* either way, it gets the first copy */
 };
 
 enum services_need { SERVICES_NONE, SERVICES_WANTED, SERVICES_NEEDED };

@@ -102,6 +102,11 @@ const char *redundancy_text(const json_t *volume, char buf[static 64]);
 const char *space_text(const json_t *volume, char buf[static 64]);
 const char *shard_name(const json_t *volume, uint32_t shard, char buf[static 32]);
 
+/* snapshot_health.c */
+void add_snapshot_problems(json_t *entry, const json_t *found);
+void add_schedule_problem(json_t *volume, const json_t *job);
+void add_damaged_snapshots(json_t *pool);
+
 /* pool_health.c */
 void assess_pool(json_t *pool);
 void advise_for_pools(json_t *volume);

@@ -101,7 +101,7 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 		     info->name);
 	err = dst_node__for_each(all->ctx->dst, info->name, save_node,
 				 &(struct collection){ all->ctx, nodes, all->paths, false });
-	if (err || managed ||
+	if (err || managed || is_fill_volume(info) ||
 	    (!all->with_pooled && !has_local_disk(nodes) &&
 	     pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
 		json_decref(params);

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/pooled.h"
 
@@ -132,9 +133,10 @@ static int clone_lv(const struct context *ctx, const struct pool *pool, const ch
 		    json_t *tags)
 {
 	const json_t *copy = json_find(pool->copies, "name", name), *snapshot;
-	uint64_t seconds = 0;
+	uint64_t seconds = 0, twin = 0;
 
-	if (!option_number(ctx, "shared", 10, 3600, &seconds))
+	if (!option_number(ctx, "shared", 10, 3600, &seconds) ||
+	    !option_number(ctx, "twin", 0, DST_DISK_MAX_NODES, &twin))
 		return EXIT_USAGE;
 	json_object_set_new(tags, "origin", json_string(ctx->args[0]));
 	if (copy && !json_is(copy, "origin", ctx->args[0]))
@@ -144,12 +146,12 @@ static int clone_lv(const struct context *ctx, const struct pool *pool, const ch
 	snapshot = ready_snapshot(pool, ctx->args[0]);
 	json_object_set(tags, CLASS_TAG, json_object_get(snapshot, CLASS_TAG));
 	return !snapshot ||
-	       snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"), (u32)seconds * 1000);
+	       snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"), (u32)twin,
+			      (u32)seconds * 1000);
 }
 
 /* A copy keeps its key. A new one gets that of the pool, unless a tag names another. */
-static int choose_key(const struct context *ctx, const struct pool *pool, const char *name,
-		      json_t *tags)
+int choose_key(const struct context *ctx, const struct pool *pool, const char *name, json_t *tags)
 {
 	const json_t *copy = json_find(pool->copies, "name", name);
 	struct dstb_key key;
@@ -164,7 +166,7 @@ static int choose_key(const struct context *ctx, const struct pool *pool, const 
 }
 
 /* A new copy goes to the pool that has anything of its volume, or else to one of its class. */
-static int open_for_copy(const char *word, const json_t *tags, struct pool *pool)
+int open_for_copy(const char *word, const json_t *tags, struct pool *pool)
 {
 	struct pools pools;
 	struct pool *found;
@@ -358,6 +360,7 @@ int copy_open(struct context *ctx)
 
 	if (!snapshot || snapshot_map(&pool, snapshot))
 		return EXIT_REFUSED;
+	unlink(sending_mark(snapshot));
 	if (!ctx->json)
 		return puts(snapshot_device(&pool, snapshot)) < 0;
 	return print_json(json_pack("{s:s, s:o}", "device", snapshot_device(&pool, snapshot),

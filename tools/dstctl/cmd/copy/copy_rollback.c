@@ -21,7 +21,7 @@ static const json_t *status_of(const struct context *ctx, const char *name)
 }
 
 /* While the mark is set, only the process that has stored it last can open the device. */
-static int store_mark(const struct context *ctx, uint64_t mark)
+int store_mark(const struct context *ctx, uint64_t mark)
 {
 	DST_OPTS(dst_volume_settings, settings, .has_rollback = true, .rollback = mark);
 

@@ -13,7 +13,7 @@
 #ifndef DSTCTL_EVACUATION_H
 #define DSTCTL_EVACUATION_H
 
-#include "cmd/snapshot/snapshots.h"
+#include "cmd/snapshot/upkeep.h"
 
 /**
  * struct evacuation - a machine to empty

@@ -4,7 +4,7 @@
  */
 #include <errno.h>
 
-#include "cmd/pooled.h"
+#include "cmd/snapshot/upkeep.h"
 
 /* Applies all notes of all machines. Sets @worked if there was something to do. */
 static int sync_all(struct cluster *cluster, bool *worked)
@@ -151,7 +151,10 @@ int machine_sync(struct context *ctx)
 		status |= is_idle(&cluster) ? log_missing_ssh(&cluster) :
 					      sync_all(&cluster, &worked);
 		cluster_close(&cluster);
-		return (module_is_loaded() && heal_volumes(ctx, running_status)) || status;
+		if (!module_is_loaded())
+			return status;
+		run_schedules(ctx);
+		return tend_snapshots(ctx, !heal_volumes(ctx, running_status)) || status;
 	}
 	if (cluster_reach(&cluster, machines_in(ctx, "on")) || sync_all(&cluster, &worked))
 		return EXIT_REFUSED;

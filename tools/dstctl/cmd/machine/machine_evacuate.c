@@ -245,7 +245,11 @@ static int evacuate_all(struct plan *p)
 	}
 	json_array_foreach(jobs, i, job)
 		json_object_set(job, "failed", json_true());
-	return 0;
+	if (p->e.dry_run)
+		return 0;
+	survey_end(&p->survey);
+	move_snapshots(p->e.ctx, p->jobs, p->e.ctx->args[0]);
+	return look(p);
 }
 
 /* ---- the result ---- */
@@ -257,7 +261,7 @@ static void count_snapshots(struct plan *p, const struct machine *machine, json_
 	size_t i;
 
 	json_array_foreach(json_object_get(machine->result, "snapshots"), i, lv) {
-		if (!json_is(lv, "state", "ready") ||
+		if (!json_is(lv, "state", "ready") || is_base(lv) ||
 		    json_is(lv, "auto", json_text(lv, "snapshot")))
 			continue;
 		first = json_object_get(all, json_text(lv, "name")) ?: lv;
@@ -323,6 +327,8 @@ static int report(struct plan *p)
 		print_json(json_pack("{s:s, s:b, s:O, s:O, s:b}", "machine", name, "dry_run",
 				     p->e.dry_run, "volumes", entries, "lone_snapshots", lone,
 				     "pool_read", complete));
+	else if (json_array_size(lone) && p->e.dry_run)
+		printf("These snapshots exist only on %s, and would move, too:\n", name);
 	else if (json_array_size(lone))
 		printf("These snapshots exist only on %s. To keep one, back it up or clone it:\n",
 		       name);

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "cluster/journal.h"
-#include "cmd/pooled.h"
+#include "cmd/snapshot/upkeep.h"
 
 /* A pass moves one copy of a volume, and never that of its primary. So it may take several. */
 #define MAX_PASSES	6
@@ -87,6 +87,7 @@ static void move_copies(struct rebalance *r)
 	json_array_foreach(jobs, i, job)
 		if (json_flag(job, "failed"))
 			json_array_extend(r->failed, WORDS(json_text(job, "name")));
+	move_snapshots(r->ctx, jobs, NULL);
 }
 
 static void move_primary(struct rebalance *r, int volume, int to)

@@ -5,7 +5,7 @@
  */
 #include <unistd.h>
 
-#include "cmd/snapshot/snapshots.h"
+#include "cmd/snapshot/replicate.h"
 #include "show/votes.h"
 
 #define STANDBY_MS	20000	/* a standby reads the superblocks every 10 s */
@@ -26,14 +26,14 @@ static int refuse_number(const struct pooled *vol)
 }
 
 /* Says what is left on the machines without a node. */
-static int report_rest(struct pooled *vol)
+static int report_rest(struct pooled *vol, bool snapshots_stay)
 {
 	const struct machine *m;
 
 	if (report_departures(vol))
 		return EXIT_REFUSED;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (!copy_on(vol, m))
+		if (snapshots_stay && !copy_on(vol, m))
 			warn_of_snapshots(m, vol->name);
 	if (!node_on(vol, vol->primary) && !vol->ctx->json)
 		printf("%s: %s stays the primary, and uses the copies of other machines\n",
@@ -195,6 +195,7 @@ int pooled_replace(struct context *ctx)
 	struct move move = { .vol = &vol };
 	uint64_t number = 0;
 	bool had_failover, moved;
+	const char *name;
 
 	if (ctx->nargs > 2 || option(ctx, "overwrite") || option(ctx, "dry-run"))
 		return usage_error(ctx, "--on takes no NODE, --overwrite or --dry-run");
@@ -210,15 +211,17 @@ int pooled_replace(struct context *ctx)
 	if (!moved && ((ctx->args[1] ? begin_replacement(&move, number) : begin_addition(&move)) ||
 		       order_complete(&move)))
 		return EXIT_REFUSED;
-	if (ctx->args[1] && report_rest(&vol))
+	if (ctx->args[1] && report_rest(&vol, false))
 		return EXIT_REFUSED;
 	if (had_failover && move.witness)
 		await_standby(&vol);
 	number = json_number(node_on(&vol, move.to), "index");
+	name = move.to->name;
+	let_snapshots_follow(&vol);
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol.name, "added",
 					    number_json(number)));
-	printf("%s: done. Node %ju is on %s\n", vol.name, (uintmax_t)number, move.to->name);
+	printf("%s: done. Node %ju is on %s\n", vol.name, (uintmax_t)number, name);
 	return 0;
 }
 
@@ -241,7 +244,7 @@ int pooled_remove(struct context *ctx)
 		return refuse_number(&vol);
 	if (node && make_room_without(&vol, node))
 		return EXIT_REFUSED;
-	if ((node && remove_node(&vol, node, option(ctx, "force"))) || report_rest(&vol))
+	if ((node && remove_node(&vol, node, option(ctx, "force"))) || report_rest(&vol, true))
 		return EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol.name, "removed",

@@ -64,6 +64,19 @@ static json_t *snapshots_of(const struct pool *pool, const char *volume)
 	return snapshots;
 }
 
+static json_t *replicas_of(struct pools *pools, const char *volume)
+{
+	json_t *replicas = kept(json_array()), *replica;
+	const struct pool *pool;
+	size_t i;
+
+	for (pool = pools->all; pool < pools_end(pools); pool++)
+		json_array_foreach(pool->replicas, i, replica)
+			if (!pool->error && belongs_to(replica, volume))
+				json_array_append(replicas, replica);
+	return replicas;
+}
+
 static int print_snapshots(const struct context *ctx, const json_t *snapshots)
 {
 	const json_t *snapshot;
@@ -143,11 +156,11 @@ static int print_all_json(struct pools *pools)
 							text_json(pool->error), "hangs",
 							!!why_pool_hangs(pool), "last_names",
 							last_names(pool->config)));
-	return print_json(json_pack("{s:O, s:O, s:O, s:O, s:O}", "pool",
+	return print_json(json_pack("{s:O, s:O, s:O, s:O, s:O, s:O}", "pool",
 				    best_pool(all, "", false) ?: json_array_get(all, 0), "copies",
 				    lvs_of_pools(pools, false), "snapshots",
 				    lvs_of_pools(pools, true), "pools", all, "unreadable",
-				    unreadable));
+				    unreadable, "replicas", replicas_of(pools, NULL)));
 }
 
 static int show_all(const struct context *ctx, struct pools *pools)
@@ -190,10 +203,11 @@ int pool_show(struct context *ctx)
 		if (!volume && dst_handle__errno(ctx->dst) != ENOENT)
 			return refused(ctx);
 	}
-	return print_json(json_pack("{s:O*, s:s*, s:O, s:O, s:O*, s:o*, s:O*}", "pool",
+	return print_json(json_pack("{s:O*, s:s*, s:O, s:O, s:O*, s:o*, s:O*, s:O}", "pool",
 				    pool->error ? NULL : pool_json(pool), "error", pool->error,
 				    "copies", copies_of(ctx, pool, name), "snapshots",
 				    snapshots_of(pool, name), "volume", volume, "services",
 				    services_of(name), "pools",
-				    !own && pools.nr > 1 ? pools_json(&pools) : NULL));
+				    !own && pools.nr > 1 ? pools_json(&pools) : NULL,
+				    "replicas", replicas_of(&pools, name)));
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "cluster/journal.h"
 #include "cmd/pooled.h"
 #include "common/advice.h"
 #include "show/rollback.h"
@@ -296,6 +297,8 @@ static json_t *status_of(const struct context *ctx, json_t *volumes, const char 
 
 	assess_pool(pool);
 	check_notes(pool);
+	add_damaged_snapshots(pool);
+	add_upkeep_of_deleted(pool);
 	json_object_set_new(pool, "unready_copies", number_json(0));
 	json_object_set_new(pool, "async_copies", json_array());
 	check_copies(ctx, volumes, pool, name);

@@ -46,6 +46,15 @@ static inline json_t *mark_words(const struct rollback *r, uint64_t mark)
 	return WORDS("copy", "rollback", r->vol->name, textf("--mark=%ju", (uintmax_t)mark));
 }
 
+/* snapshot_rollback.c */
+int set_rollback_mark(struct rollback *r, uint64_t mark);
+int remove_rollback_mark(struct rollback *r);
+int check_rollback_unused(struct rollback *r);
+int check_rollback_writable(const struct rollback *r);
+
+/* copy_rollback.c */
+int store_mark(const struct context *ctx, uint64_t mark);
+
 /* rollback_clone.c */
 int start_rollback_clone(struct rollback *r);
 int remove_rollback_clone(struct rollback *r);

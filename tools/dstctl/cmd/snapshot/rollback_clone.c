@@ -11,7 +11,7 @@ enum sources { PRIMARY = 1, OTHERS = 2 };
 static bool is_source(const struct rollback *r, const struct machine *machine, unsigned int sources)
 {
 	return sources & (machine == r->vol->primary ? PRIMARY : OTHERS) &&
-	       !why_unusable(machine) && ready_on(machine, r->snapshot);
+	       !why_unusable(machine) && usable_on(machine, r->snapshot);
 }
 
 static bool has_source(const struct rollback *r, unsigned int sources)
@@ -26,7 +26,7 @@ static bool has_source(const struct rollback *r, unsigned int sources)
 
 static int start_from(struct rollback *r, unsigned int sources)
 {
-	json_t *nodes = kept(json_array()), *assemble;
+	json_t *nodes = kept(json_array()), *options[MAX_MACHINES] = { 0 }, *assemble, *words;
 	struct cluster *cluster = &r->vol->cluster;
 	static struct pooled clone;
 	struct machine *m;
@@ -35,23 +35,29 @@ static int start_from(struct rollback *r, unsigned int sources)
 	clone.primary = r->vol->primary;
 	clone.key = r->vol->key;
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		if (!is_source(r, m, sources))
-			continue;
-		json_array_append(nodes, json_object_get(ready_on(m, r->snapshot), "node"));
-		if (!copy_on(r->vol, m) && key_give(cluster, clone.key, clone.primary, m))
+		if (is_source(r, m, sources))
+			options[m - cluster->all] = add_clone_source(cluster,
+								     ready_on(m, r->snapshot),
+								     nodes);
+		if (options[m - cluster->all] && !copy_on(r->vol, m) &&
+		    key_give(cluster, clone.key, clone.primary, m))
 			return EXIT_REFUSED;
 	}
-	if (!json_array_size(nodes) || make_uuid(&clone))
+	if (!json_array_size(nodes))
+		return refuse("no machine that answers can read the snapshot. See 'dstctl status'");
+	if (make_uuid(&clone))
 		return EXIT_REFUSED;
 	r->cloned = true;
 	assemble = WORDS("volume", "assemble", clone.name, "--no-wait");
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		if (!is_source(r, m, sources))
+		if (!options[m - cluster->all])
 			continue;
-		machine_ask(m, WORDS("copy", "clone", json_text(r->snapshot, "name"), clone.name,
-				     "--uuid", clone.uuid, "--nodes", join(nodes, ","),
-				     textf("--tag=key=%s", clone.key),
-				     textf("--tag=rollback=%s", r->vol->name)));
+		words = WORDS("copy", "clone", json_text(r->snapshot, "name"), clone.name, "--uuid",
+			      clone.uuid, "--nodes", join(nodes, ","),
+			      textf("--tag=key=%s", clone.key),
+			      textf("--tag=rollback=%s", r->vol->name));
+		json_array_extend(words, options[m - cluster->all]);
+		machine_ask(m, words);
 		json_array_extend(assemble, WORDS(place_on(&clone, m)));
 	}
 	return cluster_wait(cluster) || run_on_primary(r, assemble);
@@ -69,8 +75,7 @@ int start_rollback_clone(struct rollback *r)
 {
 	if (!start_from(r, PRIMARY | OTHERS))
 		return 0;
-	if (!has_source(r, PRIMARY) || !has_source(r, OTHERS) ||
-	    lvm_number(r->snapshot, "data_shards"))
+	if (!has_source(r, PRIMARY) || !has_source(r, OTHERS) || has_parts(r->snapshot))
 		return EXIT_REFUSED;
 	return retry_from(r, PRIMARY) && (r->vol->primary->away || retry_from(r, OTHERS));
 }

@@ -57,7 +57,8 @@ void find_rollback_ranges(struct rollback *r)
 	for (m = vol->cluster.all; !ranges && m < cluster_end(&vol->cluster); m++)
 		if (ready_on(m, r->snapshot) && json_is(node_on(vol, m), "state", "in-sync") &&
 		    json_is(copy_on(vol, m), "role", "data") && !has_parity(vol->volume) &&
-		    !lvm_number(r->snapshot, "data_shards"))
+		    !has_parts(r->snapshot) && json_number(vol->volume, "columns") <= 1 &&
+		    json_number(node_on(vol, m), "used") >= json_number(vol->volume, "size"))
 			ranges = diff_on(r, m);
 	json_array_foreach(ranges, i, range) {
 		add_bytes(&r->ranges, json_number(range, "start"),

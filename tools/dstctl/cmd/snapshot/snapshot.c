@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl snapshot list, delete, rename, open, close, diff. None of them needs the volume.
+ * dstctl snapshot delete, rename, open, close, diff. None of them needs the volume.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -20,85 +20,6 @@ static int reach(const struct context *ctx)
 static const json_t *reach_one(const struct context *ctx)
 {
 	return reach(ctx) ? NULL : find_snapshot(&cluster, ctx->args[0], ctx->args[1]);
-}
-
-static json_t *describe(const json_t *snapshot)
-{
-	json_t *machines = kept(json_array()), *open_on = kept(json_array());
-	const struct machine *m;
-	bool origin = false;
-
-	for (m = cluster.all; m < cluster_end(&cluster); m++) {
-		if (json_is(snapshot_on(m, snapshot), "state", json_text(snapshot, "state")))
-			json_array_extend(machines, WORDS(m->name));
-		if (json_flag(snapshot_on(m, snapshot), "open"))
-			json_array_extend(open_on, WORDS(m->name));
-		origin |= !!json_find(json_object_get(m->view, "copies"), "uuid",
-				      json_text(snapshot, "uuid"));
-	}
-	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:O, s:O, s:b}",
-			 "snapshot", json_text(snapshot, "snapshot"),
-			 "id", json_text(snapshot, "id"),
-			 "volume", json_text(snapshot, "volume"),
-			 "uuid", json_text(snapshot, "uuid"),
-			 "time", number_json(lvm_number(snapshot, "time")),
-			 "size", number_json(lvm_number(snapshot, "volume_size")),
-			 "state", json_text(snapshot, "state"),
-			 "machines", machines, "open_on", open_on, "origin", origin);
-}
-
-static void add_row(struct table *table, const json_t *snapshot)
-{
-	const json_t *json = kept(describe(snapshot));
-	const char *open_on = join(json_object_get(json, "open_on"), ",");
-	json_t *notes = kept(json_array());
-
-	if (!json_is(json, "state", "ready"))
-		json_array_extend(notes, WORDS("incomplete"));
-	else if (is_of_earlier_volume(&cluster, snapshot))
-		json_array_extend(notes, WORDS("of an earlier volume: give its ID"));
-	else if (!json_flag(json, "origin"))
-		json_array_extend(notes, WORDS("its volume was deleted or moved"));
-	if (*open_on)
-		json_array_extend(notes, WORDS(textf("open on %s", open_on)));
-	table_cell(table, "%s", *json_text(json, "snapshot") ? json_text(json, "snapshot") : "-");
-	table_cell(table, "%s", json_text(json, "id"));
-	table_cell(table, "%s", snapshot_time(snapshot));
-	table_cell(table, "%s", sized(json_number(json, "size")));
-	table_cell(table, "%zu", json_array_size(json_object_get(json, "machines")));
-	table_cell(table, "%s", join(json_object_get(json, "machines"), ","));
-	table_cell(table, "%s", join(notes, "; "));
-}
-
-int snapshot_list(struct context *ctx)
-{
-	json_t *all, *snapshot, *array;
-	const struct machine *m;
-	struct table *table;
-	bool known = false;
-	size_t i;
-
-	if (reach(ctx) || (cluster.nr == 1 && check_usable(cluster.all)))
-		return EXIT_REFUSED;
-	for (m = cluster.all; m < cluster_end(&cluster); m++) {
-		if (m > cluster.all && why_unusable(m))
-			warn("warning: the list may lack snapshots: %s", why_unusable(m));
-		known |= !!json_array_size(json_object_get(m->view, "copies"));
-	}
-	all = all_snapshots(&cluster);
-	if (!known && !json_array_size(all))
-		return refuse_with(ENOENT, "no pool here has a copy or snapshot of volume %s. %s",
-				   ctx->args[0], "Check the name, or add --on MACHINE");
-	if (ctx->json) {
-		array = json_array();
-		json_array_foreach(all, i, snapshot)
-			json_array_append_new(array, describe(snapshot));
-		return print_json(array);
-	}
-	table = table_new("NAME", "ID", "TAKEN", "SIZE", "COPIES", "MACHINES", "NOTE", NULL);
-	json_array_foreach(all, i, snapshot)
-		add_row(table, snapshot);
-	return print_list(ctx, 0, NULL, table);
 }
 
 static int check_owner(const json_t *snapshot)
@@ -178,8 +99,7 @@ static int run_here(const struct context *ctx, const char *verb)
 	if (!ready_on(cluster.all, snapshot))
 		return refuse_with(EREMOTE, "this machine does not have %s@%s. Run this on %s",
 				   ctx->args[0], ctx->args[1],
-				   join(json_object_get(kept(describe(snapshot)), "machines"),
-					" or "));
+				   join(holders_of(&cluster, snapshot), " or "));
 	if (machine_run(&cluster, cluster.all, WORDS("copy", verb, json_text(snapshot, "name"))))
 		return EXIT_REFUSED;
 	return ctx->json ? print_json(json_incref(cluster.all->result)) : 0;

@@ -2,8 +2,12 @@
 /*
  * dstctl snapshot create: quiesces the volume, takes a snapshot of each copy in sync, and resumes
  * the volume. Then each machine checks that its snapshot was taken during that quiesce.
+ *
+ * Several volumes are all quiesced before the first snapshot is taken. A write that has to follow
+ * one which waits is never issued, so together they show what a power loss could have left.
  */
 #include <errno.h>
+#include <string.h>
 #include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,6 +17,7 @@
 #define QUIESCE_SECONDS		10
 #define LVS_PER_SECOND		200
 #define MAX_QUIESCE_SECONDS	60
+#define MAX_VOLUMES		32
 
 static int run_on_holders(struct snapshot_job *t, json_t *command)
 {
@@ -34,19 +39,6 @@ void complete_snapshot(struct cluster *cluster, const json_t *snapshot)
 	cluster_wait(cluster);
 }
 
-/* Refuses a name that is taken, but first completes that snapshot. */
-static int check_name_is_free(struct snapshot_job *t)
-{
-	struct cluster *cluster = &t->vol.cluster;
-	const json_t *old = json_array_get(snapshots_called(cluster, t->name, "ready"), 0);
-
-	if (!old)
-		return 0;
-	complete_snapshot(cluster, old);
-	return refuse_with(EEXIST, "snapshot %s@%s exists, from %s. Choose another name",
-			   t->vol.name, t->name, snapshot_time(old));
-}
-
 /* A command that was killed may have left its quiesce. The kernel ends that soon. */
 int await_resume(struct pooled *vol)
 {
@@ -61,14 +53,30 @@ int await_resume(struct pooled *vol)
 	return await_given_up(vol);
 }
 
-/* Returns true if a machine has all data in sync, or shards. */
+/* Returns the nodes with data if each has only a part of the volume; else 0. */
+static uint64_t count_parts(const json_t *volume)
+{
+	uint64_t nodes = 0;
+	const json_t *node;
+	size_t i;
+
+	for_each_node(volume, i, node)
+		nodes += !json_flag(node, "witness");
+	if (has_parity(volume) || json_number(volume, "columns") > 1)
+		return nodes;
+	return nodes > json_number(volume, "copies") &&
+	       !has_word(WORDS("mirror", "sites"), json_text(volume, "policy")) &&
+	       !(json_number(volume, "copies") == 1 && nodes == 2 && is_moving(volume)) ? nodes : 0;
+}
+
+/* Returns true if a machine has all data in sync, or its part. */
 static bool is_holder(const struct pooled *vol, const struct machine *machine)
 {
 	const json_t *node = node_on(vol, machine);
 
 	return json_is(copy_on(vol, machine), "role", "data") &&
-	       json_is(node, "state", "in-sync") && json_number(vol->volume, "columns") <= 1 &&
-	       (has_parity(vol->volume) ||
+	       json_is(node, "state", "in-sync") &&
+	       (count_parts(vol->volume) ||
 		json_number(node, "used") >= json_number(vol->volume, "size"));
 }
 
@@ -108,15 +116,16 @@ int choose_holders(struct snapshot_job *t)
 		/* A repeated command first removes its leftovers, so the room is checked later. */
 		if (!is_repeated(t, m) &&
 		    check_snapshot_room(json_object_get(m->view, "pool"), m->name,
-					json_number(copy_on(&t->vol, m), "snapshot_needs"),
-					has_parity(t->vol.volume)))
+					json_number(copy_on(&t->vol, m), "snapshot_needs") +
+					t->to_write, has_parity(t->vol.volume)))
 			return EXIT_REFUSED;
 		json_array_extend(t->holders, WORDS(m->name));
 		json_array_extend(t->pools, WORDS(m->pool));
 	}
-	if (has_parity(t->vol.volume) && !has_enough_shards(t))
-		return refuse("the pools that answer have too few shards of volume %s. %s %s",
-			      t->vol.name, "See 'dstctl status' on", t->vol.primary->name);
+	if (count_parts(t->vol.volume) && !has_enough_shards(t))
+		return refuse("the pools that answer have too few %s of volume %s. %s %s",
+			      has_parity(t->vol.volume) ? "shards" : "parts", t->vol.name,
+			      "See 'dstctl status' on", t->vol.primary->name);
 	if (json_array_size(t->holders))
 		return 0;
 	if (check_not_full(t->vol.primary))
@@ -125,22 +134,25 @@ int choose_holders(struct snapshot_job *t)
 		      "See 'dstctl status' on", t->vol.primary->name);
 }
 
-/* LVM rewrites its list of all LVs twice, so a large pool gets more time. */
-static const char *default_seconds(struct cluster *cluster)
+/* LVM rewrites its list of all LVs twice for each volume, so a large pool gets more time. */
+static const char *default_seconds(struct snapshot_job *all, size_t nr)
 {
 	const struct machine *m;
 	uintmax_t lvs = 0;
+	size_t i;
 
-	for (m = cluster->all; m < cluster_end(cluster); m++)
-		lvs = MAX(lvs, json_number(json_object_get(m->view, "pool"), "lvs"));
-	return textf("%ju", MIN(QUIESCE_SECONDS + lvs / LVS_PER_SECOND, MAX_QUIESCE_SECONDS));
+	for (i = 0; i < nr; i++)
+		for (m = all[i].vol.cluster.all; m < cluster_end(&all[i].vol.cluster); m++)
+			lvs = MAX(lvs, json_number(json_object_get(m->view, "pool"), "lvs"));
+	return textf("%ju", MIN(QUIESCE_SECONDS + nr - 1 + nr * lvs / LVS_PER_SECOND,
+				MAX_QUIESCE_SECONDS));
 }
 
 /*
  * Passes the tags of each copy along, so that its machine need not read its pool or check the room
  * while writes wait.
  */
-static int take_on_holders(struct snapshot_job *t, json_t *command)
+static void ask_holders(struct snapshot_job *t, json_t *command)
 {
 	json_t *words, *tags, *value;
 	struct machine *m;
@@ -156,30 +168,68 @@ static int take_on_holders(struct snapshot_job *t, json_t *command)
 							     json_text(tags, key))));
 		machine_ask(m, words);
 	}
-	return cluster_wait(&t->vol.cluster);
 }
 
-/* All connections are open, so writes wait only for LVM. */
-static int take(struct snapshot_job *t)
+static json_t *snapshot_words(const struct snapshot_job *t, const char *when)
 {
-	struct pooled *vol = &t->vol;
-	const char *generation;
+	uintmax_t parts = count_parts(t->vol.volume);
+	json_t *words = WORDS("copy", "snapshot", t->vol.copy, t->name, "--id", t->id,
+			      textf("--tag=generation=%s", t->generation),
+			      textf("--tag=time=%s", when),
+			      textf("--tag=pools=%s", join(t->pools, "+")),
+			      t->tag ? "--tag" : NULL, t->tag);
+
+	json_array_extend(words, WORDS(parts ? textf("--tag=parts=%ju", parts) : NULL));
+	return words;
+}
+
+/* Waits for the step of each primary, even after a failure. Sets its result to NULL then. */
+static int await_primaries(struct snapshot_job *all, size_t nr)
+{
+	struct snapshot_job *t;
+	int status = 0;
+
+	for (t = all; t < all + nr; t++) {
+		if (!cluster_wait(&t->vol.cluster))
+			continue;
+		t->vol.primary->result = NULL;
+		status = EXIT_REFUSED;
+	}
+	return status;
+}
+
+/* All connections are open, so writes wait only for LVM. An expired quiesce fails its resume. */
+static int take(struct snapshot_job *all, size_t nr)
+{
+	const char *seconds = all->seconds ?: default_seconds(all, nr), *when;
+	struct snapshot_job *t;
 	int status;
 
-	if (machine_run(&vol->cluster, vol->primary,
-			WORDS("volume", "quiesce", vol->name, "--for",
-			      t->seconds ?: default_seconds(&vol->cluster))))
-		return EXIT_REFUSED;
-	generation = textf("%ju", (uintmax_t)json_number(vol->primary->result, "generation"));
-	status = take_on_holders(t, WORDS("copy", "snapshot", vol->copy, t->name, "--id", t->id,
-					  textf("--tag=generation=%s", generation),
-					  textf("--tag=time=%jd", (intmax_t)time(NULL)),
-					  textf("--tag=pools=%s", join(t->pools, "+"))));
-	status |= machine_run(&vol->cluster, vol->primary,
-			      WORDS("volume", "resume", vol->name, "--generation", generation));
-	t->waited_ms = json_number(vol->primary->result, "waited_ms");
-	return status ||
-	       run_on_holders(t, WORDS("copy", "accept", textf("%s+%s", vol->copy, t->id)));
+	for (t = all; t < all + nr; t++)
+		machine_ask(t->vol.primary,
+			    WORDS("volume", "quiesce", t->vol.name, "--for", seconds));
+	status = await_primaries(all, nr);
+	when = number_word((uint64_t)time(NULL));
+	for (t = all; t < all + nr; t++) {
+		t->generation = t->vol.primary->result ?
+				number_word(json_number(t->vol.primary->result, "generation")) :
+				NULL;
+		if (!status)
+			ask_holders(t, snapshot_words(t, when));
+	}
+	for (t = all; t < all + nr; t++)
+		status |= cluster_wait(&t->vol.cluster);
+	for (t = all; t < all + nr; t++)
+		if (t->generation)
+			machine_ask(t->vol.primary, WORDS("volume", "resume", t->vol.name,
+							  "--generation", t->generation));
+	status |= await_primaries(all, nr);
+	for (t = all; t < all + nr; t++)
+		t->waited_ms = json_number(t->vol.primary->result, "waited_ms");
+	for (t = all; !status && t < all + nr; t++)
+		status = run_on_holders(t, WORDS("copy", "accept",
+						 textf("%s+%s", t->vol.copy, t->id)));
+	return status;
 }
 
 static int remove_failed(struct snapshot_job *t)
@@ -195,16 +245,35 @@ static int remove_failed(struct snapshot_job *t)
 			   t->seconds ? "" : ". If LVM was too slow, add --for 60");
 }
 
+static int take_all(struct snapshot_job *all, size_t nr)
+{
+	struct snapshot_job *t;
+
+	for (t = all; t < all + nr; t++)
+		if (remove_snapshots(&t->vol.cluster,
+				     snapshots_called(&t->vol.cluster, t->name, "new")))
+			return EXIT_REFUSED;
+	if (!take(all, nr))
+		return 0;
+	for (t = all; t < all + nr; t++)
+		remove_failed(t);
+	return EXIT_REFUSED;
+}
+
 /* Takes the snapshot on the holders that were chosen. A failure leaves nothing of it. */
 int take_snapshot(struct snapshot_job *t)
 {
-	struct cluster *cluster = &t->vol.cluster;
-
-	return remove_snapshots(cluster, snapshots_called(cluster, t->name, "new")) ||
-	       (take(t) && remove_failed(t));
+	return take_all(t, 1);
 }
 
-static int report(struct snapshot_job *t)
+/* Checks a volume that reach_snapshots() has opened, and chooses the holders. */
+int plan_snapshot(struct snapshot_job *t)
+{
+	return check_runs(&t->vol) || check_no_rollback(&t->vol.cluster, t->vol.name, NULL) ||
+	       await_resume(&t->vol) || choose_holders(t);
+}
+
+static json_t *report(struct snapshot_job *t)
 {
 	size_t nr = json_array_size(t->holders);
 	uint64_t wanted = 0;
@@ -215,33 +284,107 @@ static int report(struct snapshot_job *t)
 		wanted += !json_flag(node, "witness") && !json_is(node, "state", "write-behind");
 	if (nr < wanted)
 		warn("warning: only %zu of %ju copies have this snapshot. %s", nr,
-		     (uintmax_t)wanted,
-		     "The others never get it: they are away or not in sync, or their pool can't be read");
-	if (t->vol.ctx->json)
-		return print_json(json_pack("{s:s, s:s, s:s, s:O, s:o}", "volume", t->vol.name,
-					    "snapshot", t->name, "id", t->id, "machines",
-					    t->holders, "waited_ms", number_json(t->waited_ms)));
-	printf("%s@%s: taken on %s; writes waited for %ju ms\n", t->vol.name, t->name,
-	       join(t->holders, ", "), (uintmax_t)t->waited_ms);
+		     (uintmax_t)wanted, count_parts(t->vol.volume) ?
+		     "The others are away, not in sync or unreadable, and never get it" :
+		     "The others get it when they are in sync, and their pool can be read");
+	if (!t->vol.ctx->json)
+		printf("%s@%s: taken on %s; writes waited for %ju ms\n", t->vol.name, t->name,
+		       join(t->holders, ", "), (uintmax_t)t->waited_ms);
+	return json_pack("{s:s, s:s, s:s, s:O, s:o}", "volume", t->vol.name, "snapshot", t->name,
+			 "id", t->id, "machines", t->holders, "waited_ms",
+			 number_json(t->waited_ms));
+}
+
+/* Returns the names in the order in which all commands lock them. */
+static json_t *sorted_volumes(const char *list)
+{
+	json_t *given = split(list, ", "), *sorted = kept(json_array()), *name;
+	size_t i, k;
+
+	json_array_foreach(given, i, name) {
+		for (k = 0; word_at(sorted, k) &&
+		     strcmp(word_at(sorted, k), word_at(given, i)) < 0;)
+			k++;
+		if (!has_word(sorted, word_at(given, i)))
+			json_array_insert(sorted, k, name);
+	}
+	return json_array_size(sorted) ? sorted : WORDS(list);
+}
+
+/*
+ * An interrupted command may have completed the snapshots of some volumes. The others have the same
+ * id, and are completed, too.
+ */
+static int check_names_are_free(struct snapshot_job *all, size_t nr)
+{
+	const json_t *old = NULL, *unfinished;
+	struct snapshot_job *t;
+	const char *volume = "";
+
+	for (t = all; !old && t < all + nr; t++) {
+		old = json_array_get(snapshots_called(&t->vol.cluster, t->name, "ready"), 0);
+		volume = t->vol.name;
+	}
+	if (!old)
+		return 0;
+	for (t = all; t < all + nr; t++) {
+		unfinished = json_find(all_snapshots(&t->vol.cluster), "id", json_text(old, "id"));
+		if (unfinished)
+			complete_snapshot(&t->vol.cluster, unfinished);
+	}
+	return refuse_with(EEXIST, "snapshot %s@%s exists, from %s. Choose another name", volume,
+			   all->name, snapshot_time(old));
+}
+
+static int open_all(struct snapshot_job *all, const struct context *ctx, const json_t *volumes)
+{
+	static struct context own[MAX_VOLUMES];
+	static char *args[MAX_VOLUMES][2];
+	const char *id = new_snapshot_id();
+	size_t i, k;
+
+	for (i = 0; i < json_array_size(volumes); i++) {
+		args[i][0] = (char *)word_at(volumes, i);
+		own[i] = *ctx;
+		own[i].args = args[i];
+		all[i].name = ctx->args[1];
+		all[i].id = id;
+		all[i].seconds = option(ctx, "for");
+		if (reach_snapshots(&all[i].vol.cluster, args[i][0], machines_in(ctx, "on")) ||
+		    pooled_read(&all[i].vol, &own[i]))
+			return EXIT_REFUSED;
+		/* Sends keepalives. */
+		for (k = 0; k < i; k++)
+			cluster_wait(&all[k].vol.cluster);
+	}
 	return 0;
 }
 
 int snapshot_create(struct context *ctx)
 {
-	static struct snapshot_job t;
-	struct cluster *cluster = &t.vol.cluster;
+	const json_t *volumes = sorted_volumes(ctx->args[0]);
+	static struct snapshot_job all[MAX_VOLUMES];
+	size_t nr = json_array_size(volumes), i;
+	json_t *results = kept(json_array());
 	uint64_t seconds;
 
-	t.name = ctx->args[1];
-	t.id = new_snapshot_id();
-	t.seconds = option(ctx, "for");
 	if (!option_number(ctx, "for", 1, MAX_QUIESCE_SECONDS, &seconds))
 		return EXIT_USAGE;
-	if (check_snapshot_name(t.name) ||
-	    reach_snapshots(cluster, ctx->args[0], machines_in(ctx, "on")) ||
-	    pooled_read(&t.vol, ctx) || check_name_is_free(&t) || check_runs(&t.vol) ||
-	    check_no_rollback(cluster, ctx->args[0], NULL) || await_resume(&t.vol) ||
-	    choose_holders(&t))
+	if (nr > MAX_VOLUMES)
+		return usage_error(ctx, "one command takes snapshots of up to %d volumes",
+				   MAX_VOLUMES);
+	if (check_snapshot_name(ctx->args[1]) || open_all(all, ctx, volumes) ||
+	    check_names_are_free(all, nr))
 		return EXIT_REFUSED;
-	return take_snapshot(&t) || report(&t);
+	for (i = 0; i < nr; i++)
+		if (plan_snapshot(&all[i]))
+			return EXIT_REFUSED;
+	if (take_all(all, nr))
+		return EXIT_REFUSED;
+	for (i = 0; i < nr; i++)
+		json_array_append_new(results, report(&all[i]));
+	if (!ctx->json)
+		return 0;
+	return print_json(json_incref(strchr(ctx->args[0], ',') ? results :
+								  json_array_get(results, 0)));
 }

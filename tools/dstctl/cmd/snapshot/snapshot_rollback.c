@@ -46,7 +46,7 @@ static const json_t *find_before(struct rollback *r, uint64_t mark, const char *
 
 /* ---- the mark ---- */
 
-static int set_mark(struct rollback *r, uint64_t mark)
+int set_rollback_mark(struct rollback *r, uint64_t mark)
 {
 	r->mark = mark;
 	return run_on_primary(r, mark_words(r, mark));
@@ -78,13 +78,13 @@ static int await_mark(struct rollback *r, struct machine *machine)
 	return EXIT_REFUSED;
 }
 
-static int remove_mark(struct rollback *r)
+int remove_rollback_mark(struct rollback *r)
 {
 	struct pooled *vol = r->vol;
 	struct machine *m;
 
 	remove_rollback_clone(r);
-	if (set_mark(r, 0))
+	if (set_rollback_mark(r, 0))
 		return EXIT_REFUSED;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		if (!m->away && running_on(vol, m))
@@ -125,7 +125,7 @@ static int check_users_are_known(struct pooled *vol)
 }
 
 /* The primary stops its services itself when it sets the mark. */
-static int check_unused(struct rollback *r)
+int check_rollback_unused(struct rollback *r)
 {
 	struct pooled *vol = r->vol;
 	struct machine *m;
@@ -141,7 +141,7 @@ static int check_unused(struct rollback *r)
 	return !option(vol->ctx, "force") && check_users_are_known(vol);
 }
 
-static int check_writable(const struct rollback *r)
+int check_rollback_writable(const struct rollback *r)
 {
 	const json_t *volume = r->vol->volume;
 
@@ -213,7 +213,8 @@ static int choose_source(struct rollback *r)
 /* Changes nothing. @mark gets the first mark of this rollback. */
 static int plan(struct rollback *r, const struct context *ctx, uint64_t *mark)
 {
-	if (open_volume(r, ctx) || choose_source(r) || check_writable(r) || check_unused(r))
+	if (open_volume(r, ctx) || choose_source(r) || check_rollback_writable(r) ||
+	    check_rollback_unused(r))
 		return EXIT_REFUSED;
 	*mark = choose_mark(r);
 	before.id = textf("%08x", rollback_before_id(*mark));
@@ -258,7 +259,7 @@ static int prepare(struct rollback *r, uint64_t mark)
 
 	if (saved)
 		complete_snapshot(&r->vol->cluster, saved);
-	if (remove_rollback_clone(r) || set_mark(r, mark) || check_unused(r))
+	if (remove_rollback_clone(r) || set_rollback_mark(r, mark) || check_rollback_unused(r))
 		return EXIT_REFUSED;
 	find_rollback_ranges(r);
 	if (needs_before(r) && (check_room_for_writes(r) || take_snapshot(&before)))
@@ -272,7 +273,7 @@ static int cancel_rollback(struct rollback *r)
 	const char *id = textf("%08x", rollback_before_id(r->mark));
 	struct cluster *cluster = &r->vol->cluster;
 
-	return remove_mark(r) || cluster_look(cluster, r->vol->name) ||
+	return remove_rollback_mark(r) || cluster_look(cluster, r->vol->name) ||
 	       remove_snapshots(cluster, snapshots_called(cluster, id, "new")) ||
 	       remove_snapshots(cluster, snapshots_called(cluster, id, "ready"));
 }
@@ -315,8 +316,9 @@ static int roll_back(struct rollback *r, const struct context *ctx)
 	saved = needs_before(r) ? before.name : saved;
 	/* The operator may be logged in through an address that is one of the services. */
 	signal(SIGHUP, SIG_IGN);
-	if (!prepare(r, mark) && !set_mark(r, mark | ROLLBACK_WRITES) && !write_rollback(r))
-		return remove_mark(r) || report(r, saved);
+	if (!prepare(r, mark) && !set_rollback_mark(r, mark | ROLLBACK_WRITES) &&
+	    !write_rollback(r))
+		return remove_rollback_mark(r) || report(r, saved);
 	if (r->mark & ROLLBACK_WRITES) {
 		remove_rollback_clone(r);
 		return refuse_unfinished(r);
@@ -339,7 +341,7 @@ static int abort_rollback(struct rollback *r, const struct context *ctx)
 		return refuse("volume %s has A MIX OF OLD AND NEW DATA. %s %s'. %s", name,
 			      "Roll back to any snapshot in 'dstctl snapshot list", name,
 			      "Or add --accept-data-loss to use the volume as it is");
-	if (mixed ? remove_mark(r) : cancel_rollback(r))
+	if (mixed ? remove_rollback_mark(r) : cancel_rollback(r))
 		return EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:b}", "aborted", name, "mixed", mixed));

@@ -46,6 +46,59 @@ const json_t *ready_on(const struct machine *machine, const json_t *snapshot)
 	return json_is(lv, "state", "ready") ? lv : NULL;
 }
 
+/* Like ready_on(), but returns NULL if even the metadata of the LV is in doubt. */
+const json_t *usable_on(const struct machine *machine, const json_t *snapshot)
+{
+	const json_t *lv = ready_on(machine, snapshot);
+
+	return json_is(lv, "damaged", "all") || may_have_holes(lv) ? NULL : lv;
+}
+
+/* Only DST 1.0 lists no replicas. */
+bool has_old_release(const struct machine *machine)
+{
+	return !json_object_get(machine->view, "replicas");
+}
+
+/* Returns true if no machine has all of a snapshot. */
+bool has_parts(const json_t *snapshot)
+{
+	return lvm_number(snapshot, "parts") || lvm_number(snapshot, "data_shards");
+}
+
+static size_t count_word(const json_t *words, const char *word)
+{
+	size_t count = 0, i;
+
+	for (i = 0; word_at(words, i); i++)
+		count += !strcmp(word_at(words, i), word);
+	return count;
+}
+
+/**
+ * add_clone_source() - let a machine's LV of a snapshot take part in a clone, if it can
+ * @cluster:	the machines
+ * @lv:		that LV
+ * @nodes:	gets the number of its node. Several LVs may be from one node
+ *
+ * Return: the options that "copy clone" needs on that machine, or NULL if it takes no part.
+ */
+json_t *add_clone_source(struct cluster *cluster, const json_t *lv, json_t *nodes)
+{
+	size_t twin = count_word(nodes, json_text(lv, "node")), twins = twin, i;
+	const struct machine *m;
+
+	for (i = 0; word_at(nodes, i); i++)
+		twins += count_word(nodes, word_at(nodes, i)) > 1;
+	if (!lv || (twins && (has_parts(lv) || i >= lvm_number(lv, "copies"))))
+		return NULL;
+	for (m = cluster->all; twins && m < cluster_end(cluster); m++)
+		if (ready_on(m, lv) && has_old_release(m))
+			return NULL;
+	json_array_append(nodes, json_object_get(lv, "node"));
+	return WORDS(twin ? textf("--twin=%zu", twin) : NULL);
+}
+
 static json_t *all_lvs(struct cluster *cluster)
 {
 	json_t *lvs = kept(json_array());
@@ -64,7 +117,7 @@ int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *m
 }
 
 /* The time has only whole seconds. */
-static bool is_older(const json_t *a, const json_t *b)
+bool is_older_snapshot(const json_t *a, const json_t *b)
 {
 	if (lvm_number(a, "time") != lvm_number(b, "time"))
 		return lvm_number(a, "time") < lvm_number(b, "time");
@@ -77,7 +130,7 @@ static size_t place_of(const json_t *sorted, const json_t *snapshot)
 
 	while (low < high) {
 		middle = (low + high) / 2;
-		if (is_older(snapshot, json_array_get(sorted, middle)))
+		if (is_older_snapshot(snapshot, json_array_get(sorted, middle)))
 			high = middle;
 		else
 			low = middle + 1;
@@ -222,6 +275,18 @@ static bool is_absent_holder(const struct machine *machine, const json_t *snapsh
 {
 	return why_unusable(machine) &&
 	       has_word(split(json_text(snapshot, "pools"), "+"), machine->pool);
+}
+
+/* Returns the names of the machines that have a snapshot in its state. */
+json_t *holders_of(struct cluster *cluster, const json_t *snapshot)
+{
+	json_t *machines = kept(json_array());
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (json_is(snapshot_on(m, snapshot), "state", json_text(snapshot, "state")))
+			json_array_extend(machines, WORDS(m->name));
+	return machines;
 }
 
 /* Returns the machines that may have a snapshot, and can't be asked. */

@@ -14,6 +14,10 @@ int snapshot_rename(struct context *ctx);
 int snapshot_open(struct context *ctx);
 int snapshot_close(struct context *ctx);
 int snapshot_diff(struct context *ctx);
+int snapshot_scrub(struct context *ctx);
+int snapshot_schedule(struct context *ctx);
+int snapshot_send(struct context *ctx);
+int snapshot_receive(struct context *ctx);
 int snapshot_rollback(struct context *ctx);
 int copy_rollback(struct context *ctx);
 int volume_clone(struct context *ctx);
@@ -23,18 +27,24 @@ int volume_clone(struct context *ctx);
  * @vol:	its volume
  * @name:	the user's name for it
  * @id:		its id
+ * @tag:	one more KEY=VALUE for it, or NULL
  * @seconds:	how long writes may wait, or NULL for the default
+ * @to_write:	bytes that the volume gets before the snapshot is taken
  * @holders:	the names of the machines that get it
  * @pools:	the ids of their pools
+ * @generation:	of its quiesce
  * @waited_ms:	how long writes have waited
  */
 struct snapshot_job {
 	struct pooled vol;
 	const char *name;
 	const char *id;
+	const char *tag;
 	const char *seconds;
+	uint64_t to_write;
 	json_t *holders;
 	json_t *pools;
+	const char *generation;
 	uint64_t waited_ms;
 };
 
@@ -42,7 +52,11 @@ struct snapshot_job {
 int await_resume(struct pooled *vol);
 void complete_snapshot(struct cluster *cluster, const json_t *snapshot);
 int choose_holders(struct snapshot_job *t);
+int plan_snapshot(struct snapshot_job *t);
 int take_snapshot(struct snapshot_job *t);
+
+/* schedule.c */
+void run_schedules(const struct context *ctx);
 
 /* rollback_guard.c */
 int check_no_rollback(struct cluster *cluster, const char *volume, const json_t *snapshot);
@@ -51,11 +65,17 @@ int check_no_rollback(struct cluster *cluster, const char *volume, const json_t 
 int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *machines);
 const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot);
 const json_t *ready_on(const struct machine *machine, const json_t *snapshot);
+const json_t *usable_on(const struct machine *machine, const json_t *snapshot);
+bool has_old_release(const struct machine *machine);
+json_t *add_clone_source(struct cluster *cluster, const json_t *lv, json_t *nodes);
+bool is_older_snapshot(const json_t *a, const json_t *b);
 json_t *all_snapshots(struct cluster *cluster);
 json_t *snapshots_called(struct cluster *cluster, const char *word, const char *state);
 bool is_of_earlier_volume(struct cluster *cluster, const json_t *snapshot);
 bool name_is_taken(struct cluster *cluster, const json_t *snapshot, const char *name);
 const json_t *find_snapshot(struct cluster *cluster, const char *volume, const char *word);
+bool has_parts(const json_t *snapshot);
+json_t *holders_of(struct cluster *cluster, const json_t *snapshot);
 json_t *absent_holders(struct cluster *cluster, const json_t *snapshot);
 const char *snapshot_time(const json_t *snapshot);
 json_t *snapshot_note(struct cluster *cluster, const char *kind, const json_t *snapshot);

@@ -52,6 +52,8 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	struct report *report = arg;
 	int err;
 
+	if (!report->name && is_fill_volume(info))
+		return 0;
 	report->volume = info;
 	report->json = volume_json(info);
 	json_object_set_new(report->json, "nodes", json_array());
@@ -225,6 +227,7 @@ static void add_cluster(json_t *volumes)
 	json_array_foreach(volumes, i, volume)
 		name_machines(volume, file);
 	add_healing(volumes);
+	add_upkeep(volumes);
 	json_decref(file);
 }
 

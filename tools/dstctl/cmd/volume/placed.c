@@ -229,7 +229,7 @@ static int explain_choice(const struct request *r)
 /* Runs the command with @names as its --on and --witness-on. */
 static int create_on(const struct request *r, const json_t *names)
 {
-	json_t *words = pass_options(r->ctx, WORDS(r->ctx->args[0]), "copies parity failover");
+	json_t *words = pass_options(r->ctx, WORDS(r->ctx->args[0]), "copies parity failover here");
 	json_t *holders = kept(json_array()), *witnesses = kept(json_array());
 	static struct context named;
 	size_t i;
@@ -266,7 +266,7 @@ int placed_create(struct context *ctx)
 		      option(ctx, "dry-run")))
 		return refuse_with(EEXIST, "volume %s exists. Choose another name", ctx->args[0]);
 	size_nodes(&r);
-	p->wish.marks[0] = MARK_HERE;
+	p->wish.marks[0] = MARK_HERE | (option(ctx, "here") ? MARK_FIRST : 0);
 	if (!names && !place_volume(&r.survey.view, p))
 		return refuse_placement(&r);
 	if (option(ctx, "dry-run"))

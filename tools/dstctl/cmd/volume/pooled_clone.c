@@ -17,6 +17,7 @@
  * @nr:		their number
  * @nr_data:	the number of those with data
  * @sources:	for each of them, the LV of @snapshot that becomes its copy, or NULL
+ * @options:	for "copy clone" of each of these
  * @nodes:	the numbers of the nodes that these LVs are from
  */
 struct cloning {
@@ -26,6 +27,7 @@ struct cloning {
 	size_t nr;
 	size_t nr_data;
 	const json_t *sources[MAX_MACHINES];
+	json_t *options[MAX_MACHINES];
 	json_t *nodes;
 };
 
@@ -71,7 +73,7 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 	json_t *names;
 	size_t i;
 
-	if (lvm_number(c->snapshot, "data_shards") || json_array_size(holders) < 2 ||
+	if (has_parts(c->snapshot) || json_array_size(holders) < 2 ||
 	    json_array_size(known_pools(&c->vol.cluster)) <= json_array_size(holders) ||
 	    survey_take(&s, NULL))
 		return holders;
@@ -127,8 +129,11 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 	if (!c->snapshot)
 		return EXIT_REFUSED;
 	for (m = cluster->all; m < cluster_end(cluster); m++)
-		if (ready_on(m, c->snapshot))
+		if (ready_on(m, c->snapshot) &&
+		    !json_is(ready_on(m, c->snapshot), "damaged", "all"))
 			json_array_extend(holders, WORDS(m->name));
+	if (!json_array_size(holders))
+		return refuse("no machine that answers can read the snapshot. See 'dstctl status'");
 	if (json_array_size(c->names) == json_array_size(witnesses)) {
 		c->names = kept(json_copy(spread_copies(c, ctx->args[1], holders, witnesses)));
 		json_array_extend(c->names, witnesses);
@@ -172,7 +177,10 @@ static int choose_sources(struct cloning *c)
 				return refuse("the machine %s is given twice. See --on",
 					      word_at(c->names, i));
 		c->sources[i] = i < c->nr_data ? ready_on(machine_at(c, i), c->snapshot) : NULL;
-		json_array_append(c->nodes, json_object_get(c->sources[i], "node"));
+		if (i && json_is(c->sources[i], "damaged", "all"))
+			c->sources[i] = NULL;
+		c->options[i] = add_clone_source(&c->vol.cluster, c->sources[i], c->nodes);
+		c->sources[i] = c->options[i] ? c->sources[i] : NULL;
 	}
 	return check_shards(c);
 }
@@ -246,6 +254,7 @@ static int make_copies(struct cloning *c, bool here)
 			command = create_words(vol, disk_size(c, i), i >= c->nr_data, c->names);
 		json_array_extend(command, WORDS(textf("--tag=clone=%s", request_of(c)),
 						 c->sources[i] ? shared_word(c) : NULL));
+		json_array_extend(command, c->options[i]);
 		machine_ask(machine_at(c, i), command);
 	}
 	return cluster_wait(&vol->cluster);

@@ -166,9 +166,10 @@ static int check_kind(const struct context *ctx)
 		return usage_error(ctx,
 				   "missing argument NODE, or --size SIZE for a volume in pools");
 	if (!is_placed(ctx) &&
-	    (option(ctx, "copies") || option(ctx, "parity") || option(ctx, "dry-run")))
-		return usage_error(ctx, "--copies, --parity and --dry-run let DST choose the %s",
-				   "machines, so they take no nodes and no --on");
+	    (option(ctx, "copies") || option(ctx, "parity") || option(ctx, "dry-run") ||
+	     option(ctx, "here")))
+		return usage_error(ctx, "--copies, --parity, --here and --dry-run let DST %s",
+				   "choose the machines, so they take no nodes and no --on");
 	if (!is_placed(ctx) && !option(ctx, "on") && option(ctx, "class"))
 		return usage_error(ctx, "--class is for pools, so it takes no nodes");
 	if (!option(ctx, "on") && (option(ctx, "witness-on") || option(ctx, "async-on")))
