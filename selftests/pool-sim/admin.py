@@ -68,12 +68,22 @@ def await_health():
 
 
 def await_catch_up():
-    for _ in range(4):
+    for pause in 30, 30, 30, 200, 0:
         run_timers()
         if not oracle.differences():
             return
-        time.sleep(30)
+        time.sleep(pause)
     raise Finding(f"after the timers have run, {'; '.join(oracle.differences())}")
+
+
+def await_snapshots() -> None:
+    """A machine looks for lost copies every 15 minutes, and then waits for ten more."""
+    for _ in range(7):
+        if not oracle.lack_copies():
+            return
+        time.sleep(310)
+        run_timers()
+    raise Finding(f"after the timers have run, {oracle.lack_copies()} lack a copy")
 
 
 class Operator:
@@ -145,5 +155,6 @@ class Operator:
             self.repeat()
         time.sleep(20)
         await_catch_up()
+        await_snapshots()
         oracle.check_all_is_well(await_health())
         say("all is well")

@@ -52,7 +52,8 @@ def pick(dice, some):
 def take_new_lvs(start):
     """Returns one LV for each new copy or snapshot that is ready."""
     new = {lv["lv"]: lv for lv in all_lvs() if lv["lv"].startswith(start) and
-           lv["lv"] not in seen and lv["state"] == "ready" and "auto" not in lv}
+           lv["lv"] not in seen and lv["state"] == "ready" and not {"auto", "is_base"} & set(lv) and
+           not lv["lv"].startswith("dst+fill+")}
     seen.update(new)
     return list(new.values())
 

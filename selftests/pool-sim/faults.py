@@ -200,6 +200,7 @@ def dead_disk(operator, volume):
     if not is_dispensable(victim):
         absence(operator, volume)
         return
+    lone = [each for each in snapshots if each.copies == 1 and each.holders == [victim]]
     spoil_disks(victim, "fail 3")
     work_without(operator, volume, victim)
     # Without failover, the operator must start these volumes elsewhere.
@@ -210,9 +211,7 @@ def dead_disk(operator, volume):
     for disk in victim.disks:
         disk.tell("blank")
         disk.added = False
-    for snapshot in snapshots:
-        snapshot.holders = [m for m in snapshot.holders if m != victim]
-    snapshots[:] = [each for each in snapshots if each.holders]
+    snapshots[:] = [each for each in snapshots if each not in lone]
     victim.boot()
     victim.must("pool remove")
     victim.create_pool()

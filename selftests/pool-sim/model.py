@@ -5,7 +5,7 @@ import mmap
 import os
 import threading
 
-from machines import machines
+from machines import Machine, machines
 from system import MIB, say
 
 BLOCK = 4096
@@ -115,7 +115,11 @@ class Volume:
 class Snapshot:
     def __init__(self, volume, lv, data):
         self.volume, self.name, self.lv, self.data = volume, lv["snapshot"], lv["lv"], list(data)
-        self.holders = [m for m in machines if m.lvs().get(self.lv, {}).get("state") == "ready"]
+        self.copies = len(self.holders)     # that it must keep when its volume is deleted
+
+    @property
+    def holders(self) -> list[Machine]:
+        return [m for m in machines if m.lvs().get(self.lv, {}).get("state") == "ready"]
 
     def __repr__(self):
         return f"{self.volume}@{self.name}"

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0
 """Compares the machines with the model."""
+from collections.abc import Iterable
+
 import model
-from machines import machines
-from model import Access, device_in, is_primary, snapshots, volumes
+from machines import Machine, machines
+from model import Access, Snapshot, device_in, is_primary, snapshots, volumes
 from system import MIB, demand
 
 DOWN = 4
@@ -39,7 +41,15 @@ def compare_pool(machine):
 
 def differences():
     """Lists what LVM has on the disks and should not, and the reverse."""
-    return [text for machine in machines for text in compare_pool(machine)]
+    return ([text for machine in machines for text in compare_pool(machine)] +
+            [f"{each} is gone" for each in snapshots if not each.holders] +
+            [f"{machine} lacks {each}" for each in snapshots if each.volume in volumes
+             for machine in each.volume.holders("data") if machine not in each.holders])
+
+
+def lack_copies() -> list[Snapshot]:
+    """Only the snapshots of deleted volumes, which may wait as long as a lost node does."""
+    return [each for each in snapshots if each.volume not in volumes and len(each.holders) < each.copies]
 
 
 def check_data(path, data, what):
@@ -116,13 +126,18 @@ def check_absence_shows(volume, absent):
         demand(not asked or DOWN in statuses, f"{volume} runs nowhere, but no status says DOWN")
 
 
+def check_snapshot(snapshot: Snapshot, holders: Iterable[Machine]) -> None:
+    for machine in holders:
+        opened = machine.ask(f"copy open {snapshot.lv[4:]}")
+        demand(not opened.status, f"can't open {snapshot} on {machine}: {opened.said}")
+        with machine.inside():
+            check_data(opened.json["device"], snapshot.data, f"{snapshot} on {machine}")
+        machine.must(f"copy close {snapshot.lv[4:]}")
+
+
 def check_snapshots():
     for snapshot in snapshots:
-        for machine in snapshot.holders:
-            opened = machine.ask(f"copy open {snapshot.lv[4:]}")
-            demand(not opened.status, f"can't open {snapshot} on {machine}: {opened.said}")
-            with machine.inside():
-                check_data(opened.json["device"], snapshot.data, f"{snapshot} on {machine}")
+        check_snapshot(snapshot, snapshot.holders)
 
 
 def check_machine_list(machine):

@@ -7,7 +7,7 @@ import oracle
 from disks import logical_volumes
 from faults import spoil_disks, unplug
 from machines import Machine, cut_power, machines, set_up
-from model import Volume, all_lvs, device_in, resized, volumes
+from model import Snapshot, Volume, all_lvs, device_in, resized, snapshots, volumes
 from system import Process, demand, say, write_file
 
 SEEDS = range(500000, 600000)
@@ -30,7 +30,6 @@ class Cluster:
     lost:      the machines that will not return, or whose disks have died
     dead_lvs:  the machine and the uuid of each copy in a second pool that has died
     half_moved: a change of the class was interrupted
-    snapshots: the machine and the LV of each
     """
 
     def __init__(self, dice: Random) -> None:
@@ -42,7 +41,6 @@ class Cluster:
         self.dead_lvs: set[tuple[Machine, str]] = set()
         self.timers: dict[Machine, Process] = {}
         self.told: dict[Machine, int] = {}
-        self.snapshots: set[tuple[Machine, str]] = set()
 
     def working(self, volume: Volume | None = None) -> list[Machine]:
         return [m for m in machines if m.plugged and not m.bad_disk and
@@ -104,15 +102,14 @@ class Cluster:
         # The second site is known as such from its first asynchronous copy on.
         for kind in sorted(kinds, key=lambda kind: kind != "sites"):
             self.create(kind)
-        self.anywhere("snapshot create pair monday")
-        self.snapshots = self.snapshots_now()
+        self.take_snapshot("monday")
         for machine in machines:
             self.start_timer(machine)
 
-    @staticmethod
-    def snapshots_now() -> set[tuple[Machine, str]]:
-        return {(m, name) for m in machines for name, lv in m.lvs().items()
-                if name.startswith("dst+") and "auto" not in lv}
+    def take_snapshot(self, name: str) -> None:
+        volume = next(each for each in volumes if self.kinds[each] == "pair")
+        self.anywhere(f"snapshot create {volume} {name}")
+        snapshots.append(Snapshot(volume, next(lv for lv in all_lvs() if lv.get("snapshot") == name), volume.data))
 
     @staticmethod
     def nodes(volume: Volume) -> dict[Machine, dict] | None:
@@ -160,6 +157,9 @@ class Cluster:
                     return f"the copy of {volume} stays on {machine}, which lacks the services"
             elif volume.failover and places.get(machine) == "data" and not stands_by:
                 return f"{machine} does not stand by for {volume}"
+            for snapshot in snapshots:
+                if snapshot.volume == volume and places.get(machine) == "data" and machine not in snapshot.holders:
+                    return f"{machine} lacks {snapshot}"
         return None
 
     def check(self, volume: Volume) -> None:
@@ -191,7 +191,8 @@ class Cluster:
         for volume in volumes:
             self.check(volume)
         self.nothing_moves(130, "all has healed")
-        demand(self.snapshots <= self.snapshots_now(), "a snapshot is gone")
+        for snapshot in snapshots:
+            oracle.check_snapshot(snapshot, set(snapshot.holders) & set(self.working(snapshot.volume)))
         say("all is at rest")
 
     def nothing_moves(self, seconds: float, why: str) -> None:
@@ -340,6 +341,8 @@ def play(seed: int, rounds: int) -> None:
             break
         dice.seed(f"{seed} {number}")
         say(f"---- round {number + 1}: {fault.__name__}")
+        if number:
+            cluster.take_snapshot(f"day{number}")
         fault(cluster)
         cluster.pause(30)
         cluster.await_rest()

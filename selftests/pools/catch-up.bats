@@ -61,7 +61,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	equal snapshots "$(on b snapshot list v --json | jq -c 'map(.machines)')" '[["a"]]'
 	equal contents "$(contents b)" "other v"
 	on a machine sync --if-pending
-	equal contents "$(contents b)" v
+	equal contents "$(contents b)" "v v@monday"
 	DST_SSH="touch $BATS_TEST_TMPDIR/ssh" on a machine sync --if-pending
 	[ ! -e "$BATS_TEST_TMPDIR/ssh" ]
 }

@@ -59,7 +59,9 @@ kept() { has_filling "$(device_of "$@")"; }
 	steps "Roll back" 2
 	cmp -n 4M /dev/dst/{data,test}
 	steps "List the changes" 1
+	steps Scrub 1
 	steps "Rename or delete a snapshot" 2
+	steps "Take snapshots by a schedule" 1
 
 	page=pools.md
 	steps "Resize a volume" 1
@@ -89,13 +91,25 @@ kept() { has_filling "$(device_of "$@")"; }
 	on beta volume create test --size 8M --on beta
 	on beta snapshot create test monday
 	steps "Retire a machine" 3
-	on alpha machine evacuate beta --to delta
-	step
-	step
 	step < <(yes)
 	step
 	all_well alpha gamma delta
 	kept alpha data
+}
+
+@test "the guide sends snapshots to another cluster and into files" {
+	pools alpha omega
+	mkdir -p /backup
+	defer rm -r /backup
+	on alpha volume create data --size 8M --on alpha
+	filled alpha data
+	page=howto-send.md
+	steps "Send a volume" 2
+	filled alpha data
+	steps "Send the changes" 2
+	kept omega standby
+	steps "Use files" 4
+	kept alpha restored
 }
 
 @test "the guide makes a cluster, and uses a volume on a machine without a copy" {

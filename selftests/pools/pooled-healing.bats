@@ -76,7 +76,8 @@ begin_slowly() {
 	tick c
 	all_well a b c d w
 	equal copies "$(holders)" "a c d"
-	equal snapshots "$(snapshots)" "a b"
+	tick c
+	equal snapshots "$(snapshots)" "a c"
 	wait "$listener"
 }
 

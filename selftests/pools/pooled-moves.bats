@@ -38,7 +38,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	inside w rm -r /etc/dst/services
 }
 
-@test "an evacuation moves the copy of an open volume, which still starts at boot, and leaves the snapshots" {
+@test "an evacuation moves the copy of an open volume, which still starts at boot, and takes the snapshots along" {
 	warning_allow 'will delete its former copy' "can't read the pool of"
 	pools a b c d
 	on a volume create v --size 8M --on a
@@ -48,7 +48,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	on a machine evacuate a --to b --dry-run --json | jq -e '.volumes[0].to == "b" and .lone_snapshots == ["v@lone"]'
 	equal copies "$(holders)" a
 	run -1 on b machine evacuate a --to b 9< "$(device a)"
-	[[ $output == *"in use on a"*v@lone* ]]
+	[[ $output == *"in use on a"*"v@lone: copied to b"* ]]
 	equal copies "$(holders)" b
 	crash a
 	restore a
@@ -65,7 +65,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	on d machine evacuate b
 	all_well a c d
 	intact c
-	equal snapshots "$(snapshots)" a
+	has_filling "$(on c snapshot open v lone)"
 }
 
 @test "a failback restores the volume, from a started copy and from a started snapshot" {

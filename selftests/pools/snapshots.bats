@@ -137,9 +137,8 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	refused 'Run this on a' on b snapshot open v one
 	on a snapshot create v two
 	run -0 on a node replace v 1 --on c
-	[[ $output == *"b keeps its snapshots"* ]]
-	equal list "$(listed c)" "one:a two:a,b"
-	has_filling "$(on b snapshot open v two)"
+	equal list "$(listed c)" "one:a,c two:a,c"
+	has_filling "$(on c snapshot open v one)"
 }
 
 @test "a snapshot that misses its quiesce is removed, and can't be accepted" {

@@ -1,0 +1,135 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# snapshot send and snapshot receive. The machines a and b share no key. SEED chooses the random history.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/machines
+load ../lib/pools
+export BATS_TEST_TIMEOUT=1800
+
+setup() {
+	common_setup
+	stream=$BATS_TEST_TMPDIR/stream
+}
+
+# keep NAME: takes this snapshot of v, and notes its data. arrived NAME: the volume copy on b has that data
+keep() { on a snapshot create v "$1" && dd if="$(device a)" of="$BATS_TEST_TMPDIR/$1" bs=1M iflag=direct status=none; }
+arrived() { dd if="$(device_of b copy)" bs=1M iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/$1"; }
+write_at() { dd if=/dev/urandom of="$(device a)" bs="$2" count=1 seek="$(numfmt --from=iec "$1")"B iflag=fullblock oflag=direct status=none; }
+# stops REGEX: b refuses the stream for this reason, and tells how to go on
+stops() { run -1 on b snapshot receive copy; echo "$output"; [[ $output =~ $1.*'is as it was'.*--resume ]]; }
+volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
+
+@test "a random history arrives whole, as a full stream and differences" {
+	local size=$((8 << 20)) n at len
+	RANDOM=${SEED:-1}
+	pools a b
+	on a volume create v --size $size --on a
+	for n in 1 2 3 4 5; do
+		for _ in 1 2 3 4 5 6; do
+			len=$((512 << RANDOM % 13))
+			at=$((RANDOM * 512 % (size - len + 512)))
+			case $((RANDOM % 4)) in
+			0) blkdiscard -f -o $at -l $len "$(device a)" ;;
+			1) blkdiscard -f -z -o $at -l $len "$(device a)" ;;
+			*) write_at $at $len ;;
+			esac
+		done
+		((n != 3)) || on a volume resize v --size $((size += 4 << 20))
+		keep s$n
+		if ((n == 1)); then on a snapshot send v s1; else on a snapshot send v s$((n - 1)) s$n; fi | on b snapshot receive copy
+		arrived s$n
+	done
+	for n in 1 3; do cmp "$(on b snapshot open copy s$n)" "$BATS_TEST_TMPDIR/s$n"; done
+	equal volumes "$(volumes)" copy
+	all_well b
+}
+
+@test "a stream that is cut goes on from its token, and a bad one changes nothing" {
+	local token
+	pools a b
+	on a volume create v --size 8M --on a
+	write_at 0 6M
+	keep one
+	write_at 1M 3M
+	keep two
+	write_at 7M 64K
+	keep three
+	on a snapshot send v one > "$stream.1"
+	on a snapshot send v one two > "$stream.2"
+	on a snapshot send v two three > "$stream.3"
+	[ "$(stat -c %s "$stream.3")" -lt 70000 ]
+	refused 'not from .dstctl snapshot send' on b snapshot receive copy < "$BATS_TEST_TMPDIR/one"
+	refused 'First receive its base' on b snapshot receive copy < "$stream.2"
+
+	stops 'ends too early' < <(head -c 3500000 "$stream.1")
+	token=$(on b snapshot receive copy --token)
+	refused 'token is from another stream' on a snapshot send v two --resume "$token"
+	on a snapshot send v one --resume "$token" > "$stream"
+	[ "$(stat -c %s "$stream")" -lt 3200000 ]
+	on b snapshot receive copy < "$stream"
+	arrived one
+
+	refused 'has this snapshot already' on b snapshot receive copy < "$stream.1"
+	refused 'lacks the snapshot that the stream builds on' on b snapshot receive copy < "$stream.3"
+	refused 'is open|in use' on b snapshot receive copy < "$stream.2" 9< "$(device_of b copy)"
+	cp "$stream.2" "$stream"
+	printf wrong | dd of="$stream" bs=1 seek=2500000 conv=notrunc status=none
+	stops 'data of a record is damaged' < "$stream"
+	arrived one
+	on a snapshot send v one two --resume "$(on b snapshot receive copy --token)" | on b snapshot receive copy
+	arrived two
+
+	stops 'ends too early' < <(head -c -1 "$stream.3")
+	on b snapshot receive copy --abort
+	dd if=/dev/urandom of="$(device_of b copy)" bs=4k count=1 oflag=direct status=none
+	refused 'has changed since its snapshot two' on b snapshot receive copy < "$stream.3"
+	on b snapshot rollback copy two --no-snapshot
+	on b snapshot receive copy < "$stream.3"
+	arrived three
+	equal volumes "$(volumes)" copy
+	all_well b
+}
+
+@test "two senders leave a snapshot closed, and a difference without room for its snapshot is refused at once" {
+	local first
+	pools a
+	on a volume create v --size 8M --on a
+	write_at 0 4M
+	keep one
+	on a snapshot send v one | { sleep 5; cat > "$stream"; } 3>&- 4>&- &
+	first=$!
+	sleep 2
+	on a snapshot send v one | { sleep 10; cmp - "$stream"; }
+	wait $first
+	equal open "$(on a snapshot list v --json | jq -c '.[0].open_on')" '[]'
+
+	on a snapshot receive copy < "$stream"
+	write_at 0 8M
+	keep two
+	on a volume create rest --size $(($(on a pool show --json | jq .pool.free) / 1048576 - 8))M --on a
+	on a snapshot send v one two > "$stream"
+	refused 'room' on a snapshot receive copy < "$stream"
+	dd if="$(device_of a copy)" bs=1M iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/one"
+}
+
+@test "a snapshot with parity is sent, into a volume with failover" {
+	policies spread
+	pools a b c
+	on a machine add b c
+	on a volume create v --size 8M --parity 2+1 --here
+	write_at 0 3M
+	keep one
+	write_at 2M 128K
+	keep two
+	on a snapshot send v one | on b snapshot receive copy
+	on a snapshot send v one two > "$stream"
+	[ "$(stat -c %s "$stream")" -lt 140000 ]
+	on b snapshot receive copy < "$stream"
+	arrived two
+	equal copies "$(on b snapshot list copy --json | jq -c 'map(.machines | length)')" '[2,2]'
+	all_well a b c
+}
