@@ -78,6 +78,8 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	on c volume show v | grep '^primary  *a'
 	on w volume show v --json | jq -e '.primary == "a" and (has("state") | not)'
 	refused 'no volume other runs' on c volume show other
+	refused 'services need systemd' on c volume services v srv.mount
+	refused 'no volume other runs' on c volume services other srv.mount
 	equal 'volumes on c' "$(on c volume list --json | jq length)" 0
 	on a status v | grep -E '^  1  b +in-sync'
 	on c volume resize v --size 24M

@@ -116,6 +116,7 @@ int announce_address(struct pool *pool);
 
 /* elsewhere.c */
 bool knows_machines(void);
+const json_t *status_elsewhere(const struct context *ctx);
 int show_elsewhere(const struct context *ctx);
 int find_addresses(const struct context *ctx, json_t *addresses);
 const char *host_name_of(const char *name);

@@ -71,17 +71,31 @@ static int print_remote(struct pooled *vol)
 	return 0;
 }
 
-/* For "volume show", after the module has not found the volume. Else prints the module's error. */
-int show_elsewhere(const struct context *ctx)
+static bool runs_elsewhere(struct pooled *vol, const struct context *ctx)
 {
-	static struct pooled vol;
 	bool found;
 
 	mute_errors(true);
 	found = knows_machines() && dstb_name_len(ctx->args[0], DST_VOLUME_NAME_MAX + 1) &&
-		!strchr("-._", *ctx->args[0]) && !find_primary(&vol, ctx) && vol.primary;
+		!strchr("-._", *ctx->args[0]) && !find_primary(vol, ctx) && vol->primary;
 	mute_errors(false);
-	return found ? print_remote(&vol) : refused(ctx);
+	return found;
+}
+
+/* Returns the status on the primary, for a volume that the module has not found; or NULL. */
+const json_t *status_elsewhere(const struct context *ctx)
+{
+	static struct pooled vol;
+
+	return runs_elsewhere(&vol, ctx) ? vol.volume : NULL;
+}
+
+/* For "volume show", after the module has not found the volume. Else prints the module's error. */
+int show_elsewhere(const struct context *ctx)
+{
+	static struct pooled vol;
+
+	return runs_elsewhere(&vol, ctx) ? print_remote(&vol) : refused(ctx);
 }
 
 /**

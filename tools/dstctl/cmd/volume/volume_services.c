@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "cmd/config/config.h"
+#include "cmd/pooled.h"
 
 #define UNIT_FOLDER	"/etc/systemd/system"
 #define DROP_IN		"dst-services.conf"
@@ -280,8 +281,10 @@ static int write_files(const struct services *s)
 
 static int set_services(const struct context *ctx, struct services *s)
 {
-	json_t *volumes = running_status(ctx, s->volume), *volume = json_array_get(volumes, 0);
-	bool standby = json_is(volume, "state", "standby");
+	json_t *volumes = running_status(ctx, s->volume);
+	/* A spare machine needs the services before it gets a copy. */
+	const json_t *volume = json_array_get(volumes, 0) ?: status_elsewhere(ctx);
+	bool standby = !volumes || json_is(volume, "state", "standby");
 	int status = volume ? check_volume(volume) : refused(ctx);
 
 	json_decref(volumes);
