@@ -160,8 +160,8 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 	dstctl metrics --output "$file"
 	equal mode "$(stat -c %a "$file")" 644
 	promtool check metrics < "$file"
-	# pools/pool-status.bats, dashboard.bats and second-site.bats check those of pools.
-	grep -oE '\bdst_[a-z_]+' /usr/share/dst/alerts.yml | sort -u | grep -vE '^dst_pool_|_unready_copies|_copy_unused|_auto_snapshot_' |
+	# pools/pool-status.bats, dashboard.bats, second-site.bats and snapshots-follow.bats check those of pools.
+	grep -oE '\bdst_[a-z_]+' /usr/share/dst/alerts.yml | sort -u | grep -vE '^dst_pool_|_unready_copies|_copy_unused|_auto_snapshot_|_schedule_' |
 		while read -r name; do grep -q "^${name}[{ ]" "$file"; done
 	run -1 setpriv --reuid=nobody --inh-caps=-all dstctl metrics
 	[[ $output == *$'\ndst_metrics_success 0\n'* && $output != *dst_volume* ]]
