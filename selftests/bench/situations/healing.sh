@@ -3,7 +3,8 @@
 # Eight machines with pools have 64 volumes, which DST has placed. One machine dies, and the timers rebuild its copies and witnesses.
 # Each of its copies has 80 MiB of data, and each link 50 Mbit/s, as if a copy had 16 GiB at 10 Gbit/s. ssh does not use these slow
 # links. The time runs from the end of the delay until each volume has two copies. The goal is half of what the seven other links can
-# carry. Then a second machine is evacuated.
+# carry. Then a second machine is evacuated. That reads each new copy back before it gives up the old one, so its data crosses a link
+# twice.
 # This needs 9 GiB in `$DST_CACHE`.
 # systems: dst
 # shellcheck source=selftests/bench/guest/pools.sh
