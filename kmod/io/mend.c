@@ -209,9 +209,9 @@ static void repair(struct search *s, u32 leg)
 					    s->mend->address >> node->set->map.geo.shift);
 			continue;
 		}
-		/* A copy that may be newer has only had a write that the others lack. */
+		/* A copy that may be newer, or has just fallen behind, only differs by a write. */
 		damaged = hweight32(GENMASK(end - 1, first) & ~s->newer[leg]);
-		if (!damaged)
+		if (!damaged || !(s->current_copies & BIT(leg)))
 			continue;
 		s->mend->repaired += damaged;
 		atomic64_add(damaged * BLOCK, &node->sums.repaired);
