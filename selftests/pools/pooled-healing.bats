@@ -81,6 +81,24 @@ begin_slowly() {
 	wait "$listener"
 }
 
+@test "a volume with two copies and no witness heals" {
+	warning_allow 'will keep only 1'
+	pools a b c
+	on a machine add b c
+	on a cluster set --heal-after 60
+	on a volume create v --size 8M --on a,b
+	fill a
+	lose b
+	tick a
+	equal places "$(places a)" a,c/
+	all_well a c
+	bring_back b
+	tick a
+	equal copies "$(holders)" "a c"
+	on a node remove v 0
+	intact a
+}
+
 @test "healing waits while it is off, in maintenance, in an outage and for a suspended node" {
 	warning_allow 'learns of this'
 	cluster c d

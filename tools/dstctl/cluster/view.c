@@ -280,7 +280,7 @@ void view_move(struct volume_view *volume, const json_t *status, struct cluster 
 		    json_is(entry, "address", host_of(json_text(node, "where"))))
 			move->successor = i;
 	}
-	if (move->in_place)
+	if (move->in_place && move->successor != NO_INDEX)
 		move->node = move->successor;
 }
 

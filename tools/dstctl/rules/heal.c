@@ -142,7 +142,9 @@ void begin_move(struct cluster_view *view, struct volume_view *volume, struct de
 
 	volume->move = (struct move_view){
 		.phase = MOVE_PLANNED, .cause = d->cause, .node = d->node, .to = d->to,
-		.successor = in_place ? d->node : NO_INDEX, .in_place = in_place,
+		.successor = in_place ? d->node : NO_INDEX,
+		/* One of two nodes is no quorum for a third one. So the lost one is replaced. */
+		.in_place = in_place || (d->cause == CAUSE_LOST && volume->nr == 2),
 	};
 	give_node(view, &d->wish, d->to);
 	if (from && d->cause != CAUSE_LOST)

@@ -215,7 +215,7 @@ enum move_phase { MOVE_NONE, MOVE_PLANNED, MOVE_BEGUN, MOVE_DROPPED };
  * @node:	the old node, or NO_INDEX if that has left
  * @to:		the other machine, or NO_INDEX if that is unknown now
  * @successor:	the node on that machine, or NO_INDEX
- * @in_place:	the old node gets a new copy on its own machine. It is also @successor then
+ * @in_place:	the old node itself gets a new copy, usually on its machine. It is @successor then
  * @has_slot:	the other machine can take one more rebuild now
  */
 struct move_view {
