@@ -193,6 +193,14 @@ static void search_copies(struct search *s)
 	examine_all(s, ~(s->current_copies | first), for_old);
 }
 
+static bool awaits_resync(const struct search *s, u32 leg)
+{
+	const struct dstb_node *node = node_of(s, leg);
+
+	return dstb_cond_is(dstb_node_cond_acquire(node), DSTB_COND_SYNCING) &&
+	       test_bit(dstb_write_intent_region(s->mend->wi, s->mend->address), node->sync.lacks);
+}
+
 /* The write has FUA, because no bit covers it. If it fails, each verification tries again. */
 static void repair(struct search *s, u32 leg)
 {
@@ -211,7 +219,7 @@ static void repair(struct search *s, u32 leg)
 		}
 		/* A copy that may be newer, or has just fallen behind, only differs by a write. */
 		damaged = hweight32(GENMASK(end - 1, first) & ~s->newer[leg]);
-		if (!damaged || !(s->current_copies & BIT(leg)))
+		if (!damaged || awaits_resync(s, leg))
 			continue;
 		s->mend->repaired += damaged;
 		atomic64_add(damaged * BLOCK, &node->sums.repaired);
