@@ -409,10 +409,13 @@ int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, 
 		pass_end = MIN(end, now_ms() + PASS_MS);
 		status = open_job(&k.base.vol, ctx, job);
 		k.base.vol.cluster.absent = ABSENT_ANY;
-		while (!status && changed && now_ms() < pass_end) {
+		/* Even if the machines answer slowly, each pass takes a step. */
+		while (!status && changed) {
 			changed = false;
 			status = take_step(&k, &changed) || cluster_lock(&k.base.vol.cluster, "");
 			usleep(changed ? YIELD_MS * 1000 : 0);
+			if (now_ms() >= pass_end)
+				break;
 		}
 		cluster_close(&k.base.vol.cluster);
 	}

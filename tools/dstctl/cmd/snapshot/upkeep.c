@@ -343,8 +343,9 @@ int tend_snapshots(const struct context *ctx, bool may_work)
 	if (lock < 0 || (json_number(memory, "fingerprint") == own_fingerprint(ctx) &&
 			 (!due || (uint64_t)now_ms() < due)))
 		return 0;
-	a = (struct audit){ .ctx = ctx, .end = now_ms() + WORK_MS };
+	a = (struct audit){ .ctx = ctx };
 	audit(&a, memory);
+	a.end = now_ms() + WORK_MS;
 	jobs = a.jobs;
 	if (may_work && json_array_size(jobs)) {
 		run_jobs(&a);
