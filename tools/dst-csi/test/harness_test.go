@@ -50,6 +50,7 @@ var (
 
 func TestMain(m *testing.M) {
 	log.SetLogger(logr.Discard())
+	api.Witnesses = []int{1: 0, 2: 1, 3: 0} // what the tests expect of dstctl
 	var err error
 	if kube, err = client.New(config.GetConfigOrDie(), client.Options{Scheme: api.Scheme()}); err != nil {
 		panic(err)
