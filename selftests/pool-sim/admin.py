@@ -68,22 +68,22 @@ def await_health():
 
 
 def await_catch_up():
-    for pause in 30, 30, 30, 200, 0:
+    for _ in range(4):
         run_timers()
         if not oracle.differences():
             return
-        time.sleep(pause)
+        time.sleep(30)
     raise Finding(f"after the timers have run, {'; '.join(oracle.differences())}")
 
 
 def await_snapshots() -> None:
     """A machine looks for lost copies every 15 minutes, and then waits for ten more."""
     for _ in range(7):
-        if not oracle.lack_copies():
+        if not oracle.snapshot_work():
             return
         time.sleep(310)
         run_timers()
-    raise Finding(f"after the timers have run, {oracle.lack_copies()} lack a copy")
+    raise Finding(f"after the timers have run, {'; '.join(oracle.snapshot_work())}")
 
 
 class Operator:

@@ -20,7 +20,7 @@ def compare_lv(lv, what, **tags):
 
 
 def compare_pool(machine):
-    lvs = machine.lvs()
+    lvs = {name: lv for name, lv in machine.lvs().items() if not is_for_rebuild(lv)}
     own = [volume for volume in volumes if machine in volume.roles]
     for volume in own:
         copy, what = volume.copy_on(machine), f"the copy of {volume} on {machine}"
@@ -42,14 +42,20 @@ def compare_pool(machine):
 def differences():
     """Lists what LVM has on the disks and should not, and the reverse."""
     return ([text for machine in machines for text in compare_pool(machine)] +
-            [f"{each} is gone" for each in snapshots if not each.holders] +
-            [f"{machine} lacks {each}" for each in snapshots if each.volume in volumes
-             for machine in each.volume.holders("data") if machine not in each.holders])
+            [f"{each} is gone" for each in snapshots if not each.holders])
 
 
-def lack_copies() -> list[Snapshot]:
-    """Only the snapshots of deleted volumes, which may wait as long as a lost node does."""
-    return [each for each in snapshots if each.volume not in volumes and len(each.holders) < each.copies]
+def is_for_rebuild(lv: dict) -> bool:
+    return lv["lv"].startswith("dst+fill+") or "is_base" in lv
+
+
+def snapshot_work() -> list[str]:
+    """Lists the copies of snapshots that are missing, and what their rebuilds have left."""
+    return ([f"{machine} lacks {each}" for each in snapshots if each.volume in volumes
+             for machine in each.volume.holders("data") if machine not in each.holders] +
+            [f"{each} lacks a copy" for each in snapshots
+             if each.volume not in volumes and len(each.holders) < each.copies] +
+            [f"{lv['lv']} is left" for lv in model.all_lvs() if is_for_rebuild(lv)])
 
 
 def check_data(path, data, what):
@@ -106,6 +112,7 @@ def check_volume(volume, running):
 def check_all_is_well(statuses):
     """For the time when the status is 0 on each machine."""
     demand(not differences(), f"each status is 0, but {differences()}")
+    demand(not snapshot_work(), f"each status is 0, but {snapshot_work()}")
     running = {}
     for machine, status in statuses.items():
         for entry in status.json:

@@ -192,6 +192,7 @@ class Cluster:
             self.check(volume)
         self.nothing_moves(130, "all has healed")
         for snapshot in snapshots:
+            demand(snapshot.holders, f"{snapshot} is gone")
             oracle.check_snapshot(snapshot, set(snapshot.holders) & set(self.working(snapshot.volume)))
         say("all is at rest")
 

@@ -273,7 +273,8 @@ int plan_snapshot(struct snapshot_job *t)
 	       await_resume(&t->vol) || choose_holders(t);
 }
 
-static json_t *report(struct snapshot_job *t)
+/* Adds the holders to @machines. */
+static void report(struct snapshot_job *t, json_t *machines)
 {
 	size_t nr = json_array_size(t->holders);
 	uint64_t wanted = 0;
@@ -290,9 +291,9 @@ static json_t *report(struct snapshot_job *t)
 	if (!t->vol.ctx->json)
 		printf("%s@%s: taken on %s; writes waited for %ju ms\n", t->vol.name, t->name,
 		       join(t->holders, ", "), (uintmax_t)t->waited_ms);
-	return json_pack("{s:s, s:s, s:s, s:O, s:o}", "volume", t->vol.name, "snapshot", t->name,
-			 "id", t->id, "machines", t->holders, "waited_ms",
-			 number_json(t->waited_ms));
+	for (i = 0; i < nr; i++)
+		if (!has_word(machines, word_at(t->holders, i)))
+			json_array_append(machines, json_array_get(t->holders, i));
 }
 
 /* Returns the names in the order in which all commands lock them. */
@@ -365,8 +366,8 @@ int snapshot_create(struct context *ctx)
 	const json_t *volumes = sorted_volumes(ctx->args[0]);
 	static struct snapshot_job all[MAX_VOLUMES];
 	size_t nr = json_array_size(volumes), i;
-	json_t *results = kept(json_array());
-	uint64_t seconds;
+	json_t *machines = kept(json_array());
+	uint64_t seconds, waited_ms = 0;
 
 	if (!option_number(ctx, "for", 1, MAX_QUIESCE_SECONDS, &seconds))
 		return EXIT_USAGE;
@@ -381,10 +382,13 @@ int snapshot_create(struct context *ctx)
 			return EXIT_REFUSED;
 	if (take_all(all, nr))
 		return EXIT_REFUSED;
-	for (i = 0; i < nr; i++)
-		json_array_append_new(results, report(&all[i]));
+	for (i = 0; i < nr; i++) {
+		report(&all[i], machines);
+		waited_ms = MAX(waited_ms, all[i].waited_ms);
+	}
 	if (!ctx->json)
 		return 0;
-	return print_json(json_incref(strchr(ctx->args[0], ',') ? results :
-								  json_array_get(results, 0)));
+	return print_json(json_pack("{s:s, s:s, s:s, s:O, s:o}", "volume", ctx->args[0],
+				    "snapshot", all->name, "id", all->id, "machines", machines,
+				    "waited_ms", number_json(waited_ms)));
 }
