@@ -815,6 +815,8 @@ const struct command all_commands[] = {
 	  copy_snapshot_options, copy_snapshot },
 	{ "copy", "space", "", 0, 0, "print the bytes that only each snapshot here has",
 	  copy_space_options, copy_space },
+	{ "copy", "describe", "SNAPSHOT", 1, 1, "print the size and the tags for a replica",
+	  no_options, copy_describe },
 	{ "copy", "expect", "SNAPSHOT", 1, 1,
 	  "make and export a replica for another machine's snapshot", copy_expect_options,
 	  copy_expect },

@@ -229,6 +229,9 @@ func (a *Agent) cloneCopy(v *api.DstVolume, replica api.Replica, tags map[string
 	if v.Spec.Shared {
 		args = append(args, "--shared", silenceSeconds)
 	}
+	if replica.Twin > 0 {
+		args = append(args, "--twin", decimal(int64(replica.Twin)))
+	}
 	if replica.Temporary {
 		tags["temporary"] = "yes"
 	}

@@ -27,7 +27,7 @@ const (
 	holdersWait = 5 * time.Second  // writes wait at most this long for the agent of a copy
 	minPause    = time.Second      // after the first attempt that fails
 	maxPause    = 30 * time.Second // between two attempts for one snapshot
-	partPeriod  = 10 * time.Minute // between two checks of a snapshot that is ready
+	partPeriod  = time.Minute      // between two checks of a snapshot that is ready
 )
 
 // backoff spaces the attempts for one snapshot, because each attempt holds the volume's writes.
@@ -55,7 +55,11 @@ func (a *Agent) reconcileSnapshot(ctx context.Context, request reconcile.Request
 		return reconcile.Result{}, err
 	}
 	if !s.IsPending() {
-		return reconcile.Result{RequeueAfter: partPeriod}, nil
+		pause, err := a.reconcileTransfer(ctx, s)
+		if err != nil {
+			return reconcile.Result{}, err
+		}
+		return reconcile.Result{RequeueAfter: cmp.Or(pause, partPeriod)}, nil
 	}
 	if err := a.takeSnapshot(ctx, s); err != nil {
 		return reconcile.Result{}, err
@@ -158,20 +162,27 @@ func (a *Agent) awaitHolders(ctx context.Context, s *api.DstSnapshot, attempt ap
 	return succeeded, err
 }
 
-func (a *Agent) reportPart(ctx context.Context, s *api.DstSnapshot, state api.PartState, node string, err error) error {
-	part := api.Part{ID: s.Status.Attempt.ID, State: state, Node: node}
-	if err != nil {
-		part.State, part.Error, part.NoRoom = api.PartFailed, err.Error(), dstctl.Code(err) == dstctl.NoRoom
-	}
-	if s.Status.Parts[a.Machine] == part {
+func (a *Agent) sendPart(ctx context.Context, s *api.DstSnapshot, part api.Part) error {
+	if part.ID = s.Status.Attempt.ID; s.Status.Parts[a.Machine] == part {
 		return nil
 	}
 	return api.PatchStatus(ctx, a.client, s, api.Fields{"parts": api.Fields{a.Machine: part}})
 }
 
+func (a *Agent) reportPart(ctx context.Context, s *api.DstSnapshot, state api.PartState, err error) error {
+	if err != nil {
+		return a.sendPart(ctx, s, api.Part{State: api.PartFailed, Error: err.Error(), NoRoom: dstctl.Code(err) == dstctl.NoRoom})
+	}
+	return a.sendPart(ctx, s, api.Part{State: state})
+}
+
+func (a *Agent) reportReady(ctx context.Context, s *api.DstSnapshot, lv dstctl.Copy) error {
+	return a.sendPart(ctx, s, api.Part{State: api.PartReady, Node: lv.Text("node"), Damaged: dstctl.IsDamage(lv.Text("damaged"))})
+}
+
 func (a *Agent) createPart(ctx context.Context, s *api.DstSnapshot) error {
 	args := []string{"copy", "snapshot", api.CopyName(s.Spec.Volume, s.Spec.UUID), s.Name, "--id", s.Status.Attempt.ID}
-	return a.reportPart(ctx, s, api.PartTaken, "", a.Host.Run(append(args, tagOptions(snapshotTags(s), nil)...)...))
+	return a.reportPart(ctx, s, api.PartTaken, a.Host.Run(append(args, tagOptions(snapshotTags(s), nil)...)...))
 }
 
 // reconcilePart takes, checks or erases the snapshot of this machine's copy.
@@ -179,7 +190,7 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 	attempt := s.Status.Attempt
 	_, listed := s.Status.Parts[a.Machine]
 	holds := attempt != nil && slices.Contains(attempt.Holders, a.Machine)
-	if (!holds && !listed) || attempt == nil || s.StateOn(a.Machine) == api.PartGone ||
+	if (!holds && !listed) || attempt == nil || (s.StateOn(a.Machine) == api.PartGone && (!holds || s.Spec.Destroy)) ||
 		(s.LacksRoomOn(a.Machine) && !s.Spec.Destroy) {
 		return nil
 	}
@@ -199,9 +210,13 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 	if err := pool.listError(origin); err != nil {
 		return err
 	}
-	var err error
+	keeps := holds && s.Status.Surplus != a.Machine
+	if !keeps && s.IsReady() && !s.Spec.Destroy && !a.isCurrent(ctx, s) {
+		return errWaiting // the other copies may have failed meanwhile
+	}
+	err := a.abandonReplica(ctx, s, pool)
 	for _, lv := range pool.Snapshots {
-		if lv.Text("owner") == owner && lv.Text("snapshot") == s.Name && (!holds || lv.Text("id") != attempt.ID) {
+		if lv.Text("owner") == owner && lv.Text("snapshot") == s.Name && (!keeps || lv.Text("id") != attempt.ID) {
 			err = errors.Join(err, a.Host.Run("copy", "remove", lv.Text("name"), "--accept-data-loss"))
 			pool = a.readPool(ctx)
 		}
@@ -210,28 +225,34 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 		return err
 	}
 	if !holds {
-		return a.reportPart(ctx, s, api.PartGone, "", nil)
+		return a.reportPart(ctx, s, api.PartGone, nil)
 	}
 	return a.checkPart(ctx, s, dstctl.Find(pool.Snapshots, s.CopyName()))
 }
 
+// isCurrent returns true if the API server has no newer version of a snapshot.
+func (a *Agent) isCurrent(ctx context.Context, s *api.DstSnapshot) bool {
+	now := new(api.DstSnapshot)
+	return a.fresh.Get(ctx, client.ObjectKeyFromObject(s), now) == nil && now.ResourceVersion == s.ResourceVersion
+}
+
 func (a *Agent) checkPart(ctx context.Context, s *api.DstSnapshot, lv dstctl.Copy) error {
 	switch state := s.StateOn(a.Machine); {
-	case state == api.PartFailed || (lv == nil && state == api.PartLost):
+	case state == api.PartFailed:
 		return nil
-	case lv == nil && state == api.PartReady:
-		return a.reportPart(ctx, s, api.PartLost, "", nil)
+	case lv == nil && (s.IsReady() || state == api.PartReady || state == api.PartLost):
+		return a.reportPart(ctx, s, api.PartLost, nil)
 	case lv == nil:
-		return a.reportPart(ctx, s, "", "", errors.New("the pool does not have it"))
+		return a.reportPart(ctx, s, "", errors.New("the pool does not have it"))
 	case lv.Text("state") == "ready":
-		return a.reportPart(ctx, s, api.PartReady, lv.Text("node"), nil)
+		return a.reportReady(ctx, s, lv)
 	}
 	if err := a.Host.Run("copy", "accept", s.CopyName()); err != nil {
-		return a.reportPart(ctx, s, "", "", err)
+		return a.reportPart(ctx, s, "", err)
 	}
 	pool := a.readPool(ctx)
 	if err := cmp.Or(pool.err, pool.listError(api.CopyName(s.Spec.Volume, s.Spec.UUID))); err != nil {
 		return err
 	}
-	return a.reportPart(ctx, s, api.PartReady, dstctl.Find(pool.Snapshots, s.CopyName()).Text("node"), nil)
+	return a.reportReady(ctx, s, dstctl.Find(pool.Snapshots, s.CopyName()))
 }

@@ -53,14 +53,14 @@ func tagOptions(tags map[string]string, lv dstctl.Copy) (options []string) {
 
 func snapshotTags(s *api.DstSnapshot) map[string]string {
 	return map[string]string{"generation": decimal(s.Status.Attempt.Generation), "time": decimal(s.Status.Attempt.Time),
-		"max_size": decimal(s.Spec.MaxSize), "block_size": decimal(s.Spec.BlockSize), "for_clone": s.Spec.Clone}
+		"max_size": decimal(s.Spec.MaxSize), "block_size": decimal(s.Spec.BlockSize), "pool": s.Spec.Pool, "for_clone": s.Spec.Clone}
 }
 
 func orphanSnapshot(lv dstctl.Copy, machine string) api.OrphanSnapshot {
 	return api.OrphanSnapshot{
 		Name: lv.Text("snapshot"),
 		Spec: api.SnapshotSpec{Volume: lv.Text("volume"), UUID: lv.Text("uuid"), MaxSize: lv.Number("max_size"),
-			BlockSize: lv.Number("block_size"), PoolClass: lv.Text("pool_class"), Clone: lv.Text("for_clone"), Recovered: true},
+			BlockSize: lv.Number("block_size"), Pool: lv.Text("pool"), PoolClass: lv.Text("pool_class"), Clone: lv.Text("for_clone"), Recovered: true},
 		Attempt: api.Attempt{ID: lv.Text("id"), Generation: lv.Number("generation"), Size: lv.Number("volume_size"),
 			Time: lv.Number("time"), Holders: []string{machine}, Closed: true},
 	}

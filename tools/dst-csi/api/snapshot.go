@@ -16,6 +16,8 @@ import (
 // +kubebuilder:printcolumn:name=Volume,type=string,JSONPath=`.spec.volume`
 // +kubebuilder:printcolumn:name=Copies,type=integer,JSONPath=`.status.copies`
 // +kubebuilder:printcolumn:name=Age,type=date,JSONPath=`.metadata.creationTimestamp`
+// +kubebuilder:printcolumn:name=Machines,type=string,JSONPath=`.status.machines`
+// +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.problem`
 type DstSnapshot struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -41,12 +43,14 @@ type SnapshotSpec struct {
 	UUID string `json:"uuid"`
 	// MaxSize is the volume's maximum size. Each clone inherits it.
 	MaxSize int64 `json:"maxSize"`
+	// Pool is the volume's Pool.
+	Pool string `json:"pool,omitempty"`
 	// PoolClass is the class of the volume's pools. A clone needs the same one.
 	PoolClass string `json:"poolClass,omitempty"`
 	// BlockSize is the volume's sector size. Each clone inherits it.
 	BlockSize int64 `json:"blockSize,omitempty"`
 	// Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The
-	// snapshot is destroyed when the clone no longer needs it.
+	// snapshot is destroyed when the clone no longer needs it. The base of a Transfer names its own volume.
 	Clone string `json:"clone,omitempty"`
 	// Recovered says that "dst-csi recover" made the object from the disks. The snapshot is never taken again.
 	Recovered bool `json:"recovered,omitempty"`
@@ -62,6 +66,62 @@ type SnapshotStatus struct {
 	Parts map[string]Part `json:"parts,omitempty"`
 	// Copies is the controller's count of the machines that have the snapshot, and whose pool works.
 	Copies int `json:"copies,omitempty"`
+	// Wanted is the number of copies that it is to have. The controller sets it once the snapshot is ready.
+	Wanted int `json:"wanted,omitempty"`
+	// Machines and Problem are the controller's summary for people.
+	Machines string `json:"machines,omitempty"`
+	Problem  string `json:"problem,omitempty"`
+	// Transfer is the copy that is being made. The controller begins and ends it.
+	Transfer *Transfer `json:"transfer,omitempty"`
+	// Surplus is a machine that may erase its copy. The controller sets it while enough others are good.
+	Surplus string `json:"surplus,omitempty"`
+}
+
+// Step is the next step of a Transfer.
+type Step string
+
+// The steps of a Transfer. StepExpect and StepFill are repeated until all is written.
+const (
+	StepDescribe Step = "describe"
+	StepExpect   Step = "expect"
+	StepFill     Step = "fill"
+	StepAdopt    Step = "adopt"
+	StepDone     Step = "done"
+)
+
+// Transfer gives a machine a copy of a snapshot, or repairs its copy. The agent whose turn it is writes it.
+type Transfer struct {
+	// ID is random. The replica in the pool has it, too.
+	ID   string `json:"id"`
+	From string `json:"from"`
+	To   string `json:"to"`
+	// Base is the snapshot or copy in the pool of To that the replica begins with; empty for none.
+	Base string `json:"base"`
+	Step Step   `json:"step"`
+	// Size and Tags are from "dstctl copy describe".
+	Size int64             `json:"size"`
+	Tags map[string]string `json:"tags,omitempty"`
+	// Address, Room, ChunkSize and Damaged are from "dstctl copy expect".
+	Address   string `json:"address"`
+	Room      int64  `json:"room"`
+	ChunkSize int64  `json:"chunkSize"`
+	Damaged   string `json:"damaged"`
+	// Filled is from "dstctl copy fill".
+	Filled int64 `json:"filled"`
+	// Error is why a step has failed at FailedAt, in seconds since 1970. It stays until there is progress.
+	Error    string `json:"error"`
+	FailedAt int64  `json:"failedAt"`
+}
+
+// IsTurnOf returns true if a machine has the next step of the transfer, which may be nil.
+func (t *Transfer) IsTurnOf(machine string) bool {
+	if t == nil || t.Step == StepDone {
+		return false
+	}
+	if t.Step == StepExpect || t.Step == StepAdopt {
+		return machine == t.To
+	}
+	return machine == t.From
 }
 
 // Attempt is one try to take a snapshot, during one quiesce of the volume.
@@ -75,6 +135,7 @@ type Attempt struct {
 	// Time is in seconds since 1970.
 	Time int64 `json:"time"`
 	// Holders are the machines that are to take the snapshot. Once Closed is set, they are those that took it.
+	// Once the snapshot is ready, the controller adds and removes machines.
 	Holders []string `json:"holders"`
 	// Closed says that the quiesce has ended.
 	Closed bool `json:"closed"`
@@ -88,7 +149,7 @@ const (
 	PartTaken  PartState = "taken"
 	PartReady  PartState = "ready"  // its superblock is from the quiesce
 	PartFailed PartState = "failed" // see its Error
-	PartLost   PartState = "lost"   // it was ready, but the pool no longer has it
+	PartLost   PartState = "lost"   // the snapshot is ready, but the pool does not have it
 	PartGone   PartState = "gone"   // it was erased, as the spec asks
 )
 
@@ -102,6 +163,9 @@ type Part struct {
 	Error string `json:"error"`
 	// NoRoom says that the pool has refused the snapshot for lack of room.
 	NoRoom bool `json:"noRoom"`
+	// Damaged says that a scrub or a transfer has found bad blocks in it.
+	// +optional
+	Damaged bool `json:"damaged"`
 }
 
 // StateOn returns the state of the last attempt on a machine; empty if the machine has not begun that attempt.
@@ -124,10 +188,13 @@ func (s *DstSnapshot) LacksRoomOn(machine string) bool {
 
 // IsReady returns true if the snapshot's point in time is fixed. A ready snapshot is never taken again.
 func (s *DstSnapshot) IsReady() bool {
-	return s.MayBecomeReady() && !slices.ContainsFunc(s.holdersWithRoom(), func(m string) bool {
+	return s.Status.Wanted > 0 || (s.MayBecomeReady() && !slices.ContainsFunc(s.holdersWithRoom(), func(m string) bool {
 		return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost
-	})
+	}))
 }
+
+// IsBase returns true if the snapshot only serves a Transfer of another one.
+func (s *DstSnapshot) IsBase() bool { return s.Spec.Clone == s.Spec.Volume }
 
 // MayBecomeReady returns true if the last attempt has ended, and no holder has found it unusable.
 func (s *DstSnapshot) MayBecomeReady() bool {

@@ -118,6 +118,8 @@ type Replica struct {
 	Witness bool   `json:"witness,omitempty"`
 	// Cloned says that the replica is created from the source snapshot on its machine.
 	Cloned bool `json:"cloned,omitempty"`
+	// Twin counts the cloned replicas before this one whose part of the snapshot is from the same node.
+	Twin int `json:"twin,omitempty"`
 	// Temporary says that this cloned replica is only the source from which the other copies are synced,
 	// because its pool has no room for the volume. Its phase is never Wanted, and no pod gets the volume
 	// while it is a member.

@@ -27,3 +27,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The claim {{ $labels.claim_namespace }}/{{ $labels.claim }} can't be used. See 'kubectl get dstvolumes'"
+      - alert: DstClaimSnapshotDegraded
+        expr: max by (volume) (dst_csi_snapshot_problem) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A snapshot of the volume {{ $labels.volume }} lacks a good copy. See 'kubectl get dstsnapshots'"

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -234,6 +235,9 @@ func (c *Controller) reconcileObjects(ctx context.Context, state *cluster) (err 
 	for i := range state.snapshots {
 		err = errors.Join(err, c.reconcileSnapshot(ctx, state, &state.snapshots[i]))
 	}
+	for _, h := range state.histories(c.RebuildAfter) {
+		err = errors.Join(err, c.reconcileHistory(ctx, h))
+	}
 	for _, m := range state.machines {
 		err = errors.Join(err, c.reconcileMachine(ctx, m))
 	}
@@ -327,10 +331,6 @@ func (c *Controller) reconcileSnapshot(ctx context.Context, state *cluster, s *a
 	if s.Status.Attempt != nil {
 		holders = slices.Clone(s.Status.Attempt.Holders)
 	}
-	copies := 0
-	for _, name := range holders {
-		copies += boolToInt(s.StateOn(name) == api.PartReady && state.machine(name).hasPool())
-	}
 	for name := range s.Status.Parts {
 		holders = append(holders, name)
 	}
@@ -343,10 +343,30 @@ func (c *Controller) reconcileSnapshot(ctx context.Context, state *cluster, s *a
 		s.Spec.Destroy = true
 		return c.client.Update(ctx, s)
 	}
-	if copies == s.Status.Copies {
-		return nil
+	return nil
+}
+
+// reconcileHistory stores what follow has decided. A patch fails if an agent has reported meanwhile.
+func (c *Controller) reconcileHistory(ctx context.Context, h *history) (err error) {
+	var before []*api.DstSnapshot
+	for _, s := range h.all {
+		before = append(before, s.DeepCopy())
 	}
-	return client.IgnoreNotFound(api.PatchStatus(ctx, c.client, s, api.Fields{"copies": copies}))
+	h.follow()
+	for i, s := range h.all {
+		if !reflect.DeepEqual(s.Status, before[i].Status) {
+			patch := client.MergeFromWithOptions(before[i], client.MergeFromWithOptimisticLock{})
+			err = errors.Join(err, client.IgnoreNotFound(c.client.Status().Patch(ctx, s, patch)))
+		}
+	}
+	switch {
+	case h.needsBase && h.base == nil:
+		return errors.Join(err, client.IgnoreAlreadyExists(c.client.Create(ctx, newSnapshot(baseName(h.origin), h.origin, h.origin.Name))))
+	case !h.needsBase && h.base != nil && !h.base.Spec.Destroy:
+		h.base.Spec.Destroy = true
+		return errors.Join(err, c.client.Update(ctx, h.base))
+	}
+	return err
 }
 
 // needsSnapshot returns true while a clone is made from its snapshot.
@@ -358,7 +378,7 @@ func needsSnapshot(v *api.DstVolume) bool {
 
 // isObsolete returns true if a snapshot was taken only for a clone, which does not need it any more.
 func (c *cluster) isObsolete(s *api.DstSnapshot) bool {
-	if s.Spec.Clone == "" {
+	if s.Spec.Clone == "" || s.IsBase() {
 		return false
 	}
 	for i := range c.volumes {

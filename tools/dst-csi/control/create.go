@@ -257,7 +257,7 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 		return status.Errorf(codes.InvalidArgument, "a clone shares the pools of its source. Use a StorageClass whose parameter class is %q", source.Spec.PoolClass)
 	}
 	holders := slices.DeleteFunc(slices.Clone(source.Status.Attempt.Holders), func(name string) bool {
-		return source.StateOn(name) != api.PartReady || !c.machine(name).hasPool()
+		return !c.has(source, name) || name == source.Status.Surplus
 	})
 	if len(holders) == 0 {
 		return status.Errorf(codes.ResourceExhausted, "the snapshot is on %s. None of them answers, and has a pool that works",
@@ -277,8 +277,11 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 		spec.Replicas = []api.Replica{{Machine: best, Cloned: true, Temporary: true, Phase: api.Leaving}}
 	}
 	var numbers []string
-	for _, replica := range spec.Replicas {
-		numbers = append(numbers, source.Status.Parts[replica.Machine].Node)
+	twins := map[string]int{}
+	for i, replica := range spec.Replicas {
+		node := source.Status.Parts[replica.Machine].Node
+		numbers, spec.Replicas[i].Twin = append(numbers, node), twins[node]
+		twins[node]++
 	}
 	slices.Sort(numbers)
 	spec.Source = &api.Source{Snapshot: source.Name, Copy: source.CopyName(), Numbers: strings.Join(numbers, ",")}

@@ -34,4 +34,9 @@ func (c *Controller) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		fmt.Fprintf(w, "dst_csi_volume_health{volume=%q,claim_namespace=%q,claim=%q,health=%q} 1\n",
 			v.Name, v.Spec.Claim.Namespace, v.Spec.Claim.Name, health)
 	}
+	family("dst_csi_snapshot_problem", "1 if 'kubectl get dstsnapshots' shows a problem")
+	for _, s := range state.snapshots {
+		fmt.Fprintf(w, "dst_csi_snapshot_problem{snapshot=%q,volume=%q} %d\n", s.Name, s.Spec.Volume,
+			boolToInt(s.Status.Problem != "" && !s.Spec.Destroy))
+	}
 }

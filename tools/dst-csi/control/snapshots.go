@@ -17,6 +17,11 @@ import (
 	"dst.internal/csi/rpc"
 )
 
+func newSnapshot(name string, v *api.DstVolume, clone string) *api.DstSnapshot {
+	return &api.DstSnapshot{Name: name, Spec: api.SnapshotSpec{Volume: v.Name, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize,
+		BlockSize: v.Spec.BlockSize, Pool: v.Spec.Pool, PoolClass: v.Spec.PoolClass, Clone: clone}}
+}
+
 // snapshot creates a DstSnapshot if there is none, and waits until it is ready. If the call must end
 // before, the error is ABORTED. clone is the value of SnapshotSpec.Clone.
 func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api.DstSnapshot, error) {
@@ -27,9 +32,7 @@ func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api
 		if err != nil {
 			return nil, err
 		}
-		snapshot.Name = name
-		snapshot.Spec = api.SnapshotSpec{Volume: volume, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize, BlockSize: v.Spec.BlockSize,
-			PoolClass: v.Spec.PoolClass, Clone: clone}
+		snapshot = newSnapshot(name, v, clone)
 		if err := s.client.Create(ctx, snapshot); err != nil {
 			return nil, retryLater("can't make the DstSnapshot: %v", err)
 		}
@@ -92,10 +95,8 @@ func (s *server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 	if err := s.client.List(ctx, &volumes); err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(volumes.Items, func(v api.DstVolume) bool {
-		return v.Spec.Source != nil && v.Spec.Source.Snapshot == name && needsSnapshot(&v)
-	}); i >= 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "the clone %s still needs it", claimName(&volumes.Items[i]))
+	if clone := (&cluster{volumes: volumes.Items}).cloneOf(name); clone != nil {
+		return nil, status.Errorf(codes.FailedPrecondition, "the clone %s still needs it", claimName(clone))
 	}
 	snapshot := new(api.DstSnapshot)
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {

@@ -28,6 +28,7 @@ const (
 	NotFound   = "ENOENT"
 	Hangs      = "ETIMEDOUT"
 	NoRoom     = "ENOSPC"
+	Stale      = "ESTALE"
 )
 
 // Error is a refusal of dstctl.

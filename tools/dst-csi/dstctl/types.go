@@ -89,6 +89,8 @@ type Pool struct {
 	// Unreadable are those of several pools whose copies and snapshots are missing here.
 	Unreadable        []UnreadablePool
 	Copies, Snapshots []Copy
+	// Replicas are the snapshots that are still being filled.
+	Replicas []Copy
 }
 
 // UnreadablePool is a pool that has failed, on a machine with another one that works.
@@ -144,6 +146,9 @@ func (c Copy) Number(key string) int64 {
 	number, _ := strconv.ParseInt(c.Text(key), 10, 64)
 	return number
 }
+
+// IsDamage returns true if the tag "damaged" of a snapshot names bad blocks.
+func IsDamage(tag string) bool { return tag != "" && tag != "no" }
 
 // Find returns the entry with this name, or nil.
 func Find(all []Copy, name string) Copy {

@@ -188,7 +188,7 @@ func TestEvacuation(t *testing.T) {
 		all = append(all, e.use(e.provision(c), "n1"))
 		writers = append(writers, e.write(all[len(all)-1]))
 	}
-	e.patchNode("n1", fmt.Sprintf(`{"metadata": {"annotations": {%q: "true"}}}`, api.Evacuate))
+	e.evacuate("n1")
 	e.until(3*time.Minute, "n1 has no copies", func() bool { return e.sh("on n1 dstctl pool show --json | jq '.copies | length'") == "0" })
 	for i, s := range all {
 		e.shows(s.claim, "healthy", time.Minute)

@@ -32,6 +32,7 @@ int copy_open(struct context *ctx);
 int copy_close(struct context *ctx);
 int copy_diff(struct context *ctx);
 int copy_space(struct context *ctx);
+int copy_describe(struct context *ctx);
 int copy_expect(struct context *ctx);
 int copy_fill(struct context *ctx);
 int copy_adopt(struct context *ctx);

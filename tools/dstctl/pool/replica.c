@@ -38,6 +38,22 @@ const char *replica_export(const char *name)
 					   "+"), "-"));
 }
 
+/* All keys of a snapshot are tags, except for these. Some of them are only true in its own pool. */
+json_t *portable_tags(const json_t *snapshot)
+{
+	json_t *own = WORDS("name", "device", "size", "active", "open", "cloning", "in_pool",
+			    "thin_id", "transaction_id", "state", "family", "counted", "mapped",
+			    "holes", "digest", "scrubbed", "room", "filled", "base", "source",
+			    "since", "key", "pools", "kept", "parts", "others");
+	json_t *tags = kept(json_object()), *value;
+	const char *key;
+
+	json_object_foreach((json_t *)snapshot, key, value)
+		if (json_string_length(value) && !has_word(own, key))
+			json_object_set(tags, key, value);
+	return tags;
+}
+
 /* @more is another option for the same change, or NULL. */
 static int change_tags(const struct pool *pool, const json_t *replica, json_t *tags,
 		       const char *more)

@@ -51,6 +51,7 @@ const char *check_doubts(const char *path, const struct ranges *doubts);
 /* replica.c */
 const char *replica_device(const struct pool *pool, const json_t *replica);
 const char *replica_export(const char *name);
+json_t *portable_tags(const json_t *snapshot);
 int replica_create(const struct pool *pool, const json_t *base, uint64_t size, json_t *tags);
 int replica_open(const struct pool *pool, json_t *replica, uint64_t size, json_t *tags);
 int replica_accept(const struct pool *pool, const json_t *replica, json_t *tags);

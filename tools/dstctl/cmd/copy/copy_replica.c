@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl copy expect, fill, adopt and abandon: the steps that give a snapshot one more copy. Each
- * can be repeated. docs/dev/pool-steps.md has their order.
+ * dstctl copy describe, expect, fill, adopt and abandon: the steps that give a snapshot one more
+ * copy. Each can be repeated. docs/dev/pool-steps.md has their order.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -88,6 +88,17 @@ int copy_expect(struct context *ctx)
 }
 
 /* ---- on the machine that has the snapshot ---- */
+
+int copy_describe(struct context *ctx)
+{
+	struct pool pool;
+	const json_t *lv = pool_open(&pool, ctx->args[0]) ? NULL :
+							    ready_snapshot(&pool, ctx->args[0]);
+
+	return !lv || print_json(json_pack("{s:o, s:O}", "size",
+					   number_json(json_number(lv, "size")), "tags",
+					   portable_tags(lv)));
+}
 
 /* An earlier step may have been killed, and have left this volume. */
 static int attach(const struct context *ctx, const char *name)

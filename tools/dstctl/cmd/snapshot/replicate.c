@@ -142,20 +142,15 @@ static const char *choose_base(struct keeper *k, const struct errand *e)
 
 /* ---- one copy ---- */
 
-/* All keys of an LV are tags, except for these. Some of them are only true in its own pool. */
-static json_t *with_tags(json_t *command, const json_t *lv, const char *more)
+/* Adds the tags of @lv, except for @but. */
+static json_t *with_tags(json_t *command, const json_t *lv, const char *but)
 {
-	json_t *own = WORDS("name", "device", "size", "active", "open", "cloning", "in_pool",
-			    "thin_id", "transaction_id", "state", "family", "counted", "mapped",
-			    "holes", "digest", "scrubbed", "room", "filled", "base", "source",
-			    "since", "key", "pools", "kept", "parts", "others", more);
-	const json_t *value;
+	json_t *tags = portable_tags(lv), *value;
 	const char *key;
 
-	json_object_foreach((json_t *)lv, key, value)
-		if (json_is_string(value) && *json_text(lv, key) && !has_word(own, key))
-			json_array_extend(command,
-					  WORDS(textf("--tag=%s=%s", key, json_text(lv, key))));
+	json_object_del(tags, but);
+	json_object_foreach(tags, key, value)
+		json_array_extend(command, WORDS(textf("--tag=%s=%s", key, json_text(tags, key))));
 	return command;
 }
 

@@ -121,9 +121,9 @@ spec:
                           format: int64
                           type: integer
                         holders:
-                          description: Holders are the machines that are to take the
-                            snapshot. Once Closed is set, they are those that took
-                            it.
+                          description: |-
+                            Holders are the machines that are to take the snapshot. Once Closed is set, they are those that took it.
+                            Once the snapshot is ready, the controller adds and removes machines.
                           items:
                             type: string
                           type: array
@@ -160,7 +160,7 @@ spec:
                         clone:
                           description: |-
                             Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The
-                            snapshot is destroyed when the clone no longer needs it.
+                            snapshot is destroyed when the clone no longer needs it. The base of a Transfer names its own volume.
                           type: string
                         destroy:
                           description: Destroy erases the snapshot.
@@ -170,6 +170,9 @@ spec:
                             clone inherits it.
                           format: int64
                           type: integer
+                        pool:
+                          description: Pool is the volume's Pool.
+                          type: string
                         poolClass:
                           description: PoolClass is the class of the volume's pools.
                             A clone needs the same one.

@@ -25,6 +25,12 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.machines
+      name: Machines
+      type: string
+    - jsonPath: .status.problem
+      name: Problem
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -59,7 +65,7 @@ spec:
               clone:
                 description: |-
                   Clone is set if the snapshot is taken only to clone a volume, and names the new DstVolume. The
-                  snapshot is destroyed when the clone no longer needs it.
+                  snapshot is destroyed when the clone no longer needs it. The base of a Transfer names its own volume.
                 type: string
               destroy:
                 description: Destroy erases the snapshot.
@@ -69,6 +75,9 @@ spec:
                   it.
                 format: int64
                 type: integer
+              pool:
+                description: Pool is the volume's Pool.
+                type: string
               poolClass:
                 description: PoolClass is the class of the volume's pools. A clone
                   needs the same one.
@@ -104,8 +113,9 @@ spec:
                     format: int64
                     type: integer
                   holders:
-                    description: Holders are the machines that are to take the snapshot.
-                      Once Closed is set, they are those that took it.
+                    description: |-
+                      Holders are the machines that are to take the snapshot. Once Closed is set, they are those that took it.
+                      Once the snapshot is ready, the controller adds and removes machines.
                     items:
                       type: string
                     type: array
@@ -133,10 +143,18 @@ spec:
                 description: Copies is the controller's count of the machines that
                   have the snapshot, and whose pool works.
                 type: integer
+              machines:
+                description: Machines and Problem are the controller's summary for
+                  people.
+                type: string
               parts:
                 additionalProperties:
                   description: Part is the snapshot of one copy.
                   properties:
+                    damaged:
+                      description: Damaged says that a scrub or a transfer has found
+                        bad blocks in it.
+                      type: boolean
                     error:
                       type: string
                     id:
@@ -162,6 +180,80 @@ spec:
                   type: object
                 description: Parts has an entry from each agent that takes part.
                 type: object
+              problem:
+                type: string
+              surplus:
+                description: Surplus is a machine that may erase its copy. The controller
+                  sets it while enough others are good.
+                type: string
+              transfer:
+                description: Transfer is the copy that is being made. The controller
+                  begins and ends it.
+                properties:
+                  address:
+                    description: Address, Room, ChunkSize and Damaged are from "dstctl
+                      copy expect".
+                    type: string
+                  base:
+                    description: Base is the snapshot or copy in the pool of To that
+                      the replica begins with; empty for none.
+                    type: string
+                  chunkSize:
+                    format: int64
+                    type: integer
+                  damaged:
+                    type: string
+                  error:
+                    description: Error is why a step has failed at FailedAt, in seconds
+                      since 1970. It stays until there is progress.
+                    type: string
+                  failedAt:
+                    format: int64
+                    type: integer
+                  filled:
+                    description: Filled is from "dstctl copy fill".
+                    format: int64
+                    type: integer
+                  from:
+                    type: string
+                  id:
+                    description: ID is random. The replica in the pool has it, too.
+                    type: string
+                  room:
+                    format: int64
+                    type: integer
+                  size:
+                    description: Size and Tags are from "dstctl copy describe".
+                    format: int64
+                    type: integer
+                  step:
+                    description: Step is the next step of a Transfer.
+                    type: string
+                  tags:
+                    additionalProperties:
+                      type: string
+                    type: object
+                  to:
+                    type: string
+                required:
+                - address
+                - base
+                - chunkSize
+                - damaged
+                - error
+                - failedAt
+                - filled
+                - from
+                - id
+                - room
+                - size
+                - step
+                - to
+                type: object
+              wanted:
+                description: Wanted is the number of copies that it is to have. The
+                  controller sets it once the snapshot is ready.
+                type: integer
             type: object
         required:
         - spec

@@ -141,6 +141,10 @@ spec:
                         because its pool has no room for the volume. Its phase is never Wanted, and no pod gets the volume
                         while it is a member.
                       type: boolean
+                    twin:
+                      description: Twin counts the cloned replicas before this one
+                        whose part of the snapshot is from the same node.
+                      type: integer
                     witness:
                       type: boolean
                   required:
