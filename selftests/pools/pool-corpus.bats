@@ -12,10 +12,11 @@ load ../lib/corpus
 
 export BATS_TEST_TIMEOUT=600
 
-old_pools() {
+# start_pools [MACHINE]: that one has no pool yet
+start_pools() {
 	local m
 	unpacked pools
-	bytes=$(stat -c %s "$part/a.disk") hosts a b w
+	bytes=$(stat -c %s "$part/a.disk") hosts a b w "$@"
 	corpus_data
 	for m in a b w; do
 		filled_from "$part/$m.disk" "${pv[$m]}"
@@ -25,8 +26,12 @@ old_pools() {
 	restore w b a
 	all_well a b w
 	# After a power failure, either machine may become the primary.
-	local primary=a standby=b
+	primary=a standby=b
 	has_role a primary || primary=b standby=a
+}
+
+old_pools() {
+	start_pools
 	got_both_ends "$(device $primary)" "$old" "$new"
 	got_both_ends "$(device_of a child)" "$new" "$old"
 	equal snapshots "$(on w snapshot list v --json | jq -r '.[].snapshot' | xargs)" "first second"
@@ -42,6 +47,25 @@ old_pools() {
 	got_both_ends "$(device $standby)" "$new" "$old"
 }
 @test "pools start with their key, and a volume fails over, is cloned and is rolled back" { each_release old_pools; }
+
+old_snapshots() {
+	local m
+	start_pools c
+	pool c
+	for m in a b; do on $m snapshot scrub v --json | jq -e 'length == 2 and all(.damaged | not)'; done
+	tick a b
+	all_well a b
+	on a snapshot send v first | on w snapshot receive sent --copies 1
+	on a snapshot send v first second | on w snapshot receive sent
+	on a node replace v "$(on $primary volume show v --json | jq ".nodes[] | select(.where | contains(\"${ip[$standby]}:\")).index")" --on c
+	equal machines "$(on a snapshot list v --json | jq -r '.[].machines | sort | join(",")' | xargs)" "$primary,c $primary,c"
+	on c volume clone v@first before --on c
+	got_both_ends "$(device_of c before)" "$new" "$new"
+	on c volume clone v@second after --on c
+	got_both_ends "$(device_of c after)" "$new" "$old"
+	got_both_ends "$(device_of "$(on w machine list --json | jq -r '.volumes[] | select(.name == "sent").primary')" sent)" "$new" "$old"
+}
+@test "snapshots are scrubbed, sent, and follow their volume to another machine" { each_release old_snapshots; }
 
 @test "a pool whose file has an unknown key is not taken for lost" {
 	pools a
