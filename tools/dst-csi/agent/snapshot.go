@@ -177,7 +177,11 @@ func (a *Agent) reportPart(ctx context.Context, s *api.DstSnapshot, state api.Pa
 }
 
 func (a *Agent) reportReady(ctx context.Context, s *api.DstSnapshot, lv dstctl.Copy) error {
-	return a.sendPart(ctx, s, api.Part{State: api.PartReady, Node: lv.Text("node"), Damaged: dstctl.IsDamage(lv.Text("damaged"))})
+	if lv.Text("damaged") == "all" || lv.Text("holes") == "maybe" {
+		return a.sendPart(ctx, s, api.Part{State: api.PartLost, Unusable: true})
+	}
+	return a.sendPart(ctx, s, api.Part{State: api.PartReady, Node: lv.Text("node"), Damaged: dstctl.IsDamage(lv.Text("damaged")),
+		Copies: int(lv.Number("copies"))})
 }
 
 func (a *Agent) createPart(ctx context.Context, s *api.DstSnapshot) error {
@@ -188,10 +192,18 @@ func (a *Agent) createPart(ctx context.Context, s *api.DstSnapshot) error {
 // reconcilePart takes, checks or erases the snapshot of this machine's copy.
 func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 	attempt := s.Status.Attempt
+	if attempt == nil {
+		return nil
+	}
 	_, listed := s.Status.Parts[a.Machine]
-	holds := attempt != nil && slices.Contains(attempt.Holders, a.Machine)
-	if (!holds && !listed) || attempt == nil || (s.StateOn(a.Machine) == api.PartGone && (!holds || s.Spec.Destroy)) ||
-		(s.LacksRoomOn(a.Machine) && !s.Spec.Destroy) {
+	holds, hasReplica := slices.Contains(attempt.Holders, a.Machine), false
+	// A machine that the controller has forgotten may return with the last copy.
+	if pool := a.pool.Load(); pool != nil && s.IsReady() {
+		holds = holds || dstctl.Find(pool.Snapshots, s.CopyName()).Text("state") == "ready"
+		hasReplica = dstctl.Find(pool.Replicas, s.CopyName()) != nil
+	}
+	if !hasReplica && ((!holds && !listed) || (s.StateOn(a.Machine) == api.PartGone && (!holds || s.Spec.Destroy)) ||
+		(s.LacksRoomOn(a.Machine) && !s.Spec.Destroy)) {
 		return nil
 	}
 	holds = holds && !s.Spec.Destroy
@@ -207,11 +219,16 @@ func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 		pool = a.readPool(ctx)
 	}
 	origin := api.CopyName(s.Spec.Volume, s.Spec.UUID)
+	stays := s.IsReady() && !s.Spec.Destroy
+	if pool.Hides(origin) != nil && stays {
+		return a.sendPart(ctx, s, api.Part{State: api.PartLost, Unusable: true})
+	}
 	if err := pool.listError(origin); err != nil {
 		return err
 	}
+	holds = holds || (stays && dstctl.Find(pool.Snapshots, s.CopyName()).Text("state") == "ready")
 	keeps := holds && s.Status.Surplus != a.Machine
-	if !keeps && s.IsReady() && !s.Spec.Destroy && !a.isCurrent(ctx, s) {
+	if !keeps && stays && !a.isCurrent(ctx, s) {
 		return errWaiting // the other copies may have failed meanwhile
 	}
 	err := a.abandonReplica(ctx, s, pool)

@@ -20,7 +20,7 @@ import (
 
 // The two agents of a transfer take its steps in turn. docs/dev/pool-steps.md describes these steps.
 
-const transferPause = time.Minute // after an error
+const transferPause = time.Minute // after the first error. It doubles with each further one, up to an hour
 
 // reconcileTransfer takes the next step if that is this machine's turn. It returns when to look again; 0 for never.
 func (a *Agent) reconcileTransfer(ctx context.Context, s *api.DstSnapshot) (time.Duration, error) {
@@ -32,14 +32,15 @@ func (a *Agent) reconcileTransfer(ctx context.Context, s *api.DstSnapshot) (time
 		return 0, client.IgnoreNotFound(err)
 	}
 	before, t := s.Status.Transfer.DeepCopy(), s.Status.Transfer.DeepCopy()
-	if pause := time.Until(time.Unix(t.FailedAt, 0).Add(transferPause)); pause > 0 && t.Step == api.StepDescribe {
+	due := time.Unix(t.FailedAt, 0).Add(transferPause / 2 << min(t.Failures, 7))
+	if pause := time.Until(due); pause > 0 && t.Step == api.StepDescribe {
 		return min(pause, transferPause), nil
 	}
 	step := map[api.Step]func(context.Context, *api.DstSnapshot, *api.Transfer) error{
 		api.StepDescribe: a.describe, api.StepExpect: a.expect, api.StepFill: a.fill, api.StepAdopt: a.adopt,
 	}[t.Step]
 	if err := step(ctx, s, t); err != nil {
-		t.Step, t.Error, t.FailedAt = api.StepDescribe, err.Error(), time.Now().Unix()
+		t.Step, t.Error, t.FailedAt, t.Failures = api.StepDescribe, err.Error(), time.Now().Unix(), t.Failures+1
 	}
 	return 0, client.IgnoreNotFound(retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		now := new(api.DstSnapshot)

@@ -111,7 +111,11 @@ type Transfer struct {
 	// Error is why a step has failed at FailedAt, in seconds since 1970. It stays until there is progress.
 	Error    string `json:"error"`
 	FailedAt int64  `json:"failedAt"`
+	Failures int    `json:"failures"`
 }
+
+// IsStuck returns true if the transfer, which may be nil, fails again and again.
+func (t *Transfer) IsStuck() bool { return t != nil && t.Error != "" && t.Failures >= 4 }
 
 // IsTurnOf returns true if a machine has the next step of the transfer, which may be nil.
 func (t *Transfer) IsTurnOf(machine string) bool {
@@ -166,6 +170,12 @@ type Part struct {
 	// Damaged says that a scrub or a transfer has found bad blocks in it.
 	// +optional
 	Damaged bool `json:"damaged"`
+	// Unusable says that the pool may still have this lost part, but can't read it.
+	// +optional
+	Unusable bool `json:"unusable"`
+	// Copies is the number of copies that the volume had.
+	// +optional
+	Copies int `json:"copies"`
 }
 
 // StateOn returns the state of the last attempt on a machine; empty if the machine has not begun that attempt.

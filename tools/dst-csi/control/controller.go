@@ -235,8 +235,9 @@ func (c *Controller) reconcileObjects(ctx context.Context, state *cluster) (err 
 	for i := range state.snapshots {
 		err = errors.Join(err, c.reconcileSnapshot(ctx, state, &state.snapshots[i]))
 	}
-	for _, h := range state.histories(c.RebuildAfter) {
-		err = errors.Join(err, c.reconcileHistory(ctx, h))
+	histories := state.histories(c.RebuildAfter)
+	for _, uuid := range slices.Sorted(maps.Keys(histories)) {
+		err = errors.Join(err, c.reconcileHistory(ctx, histories[uuid]))
 	}
 	for _, m := range state.machines {
 		err = errors.Join(err, c.reconcileMachine(ctx, m))

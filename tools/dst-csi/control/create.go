@@ -259,6 +259,9 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 	holders := slices.DeleteFunc(slices.Clone(source.Status.Attempt.Holders), func(name string) bool {
 		return !c.has(source, name) || name == source.Status.Surplus
 	})
+	if good := c.withGoodCopy(source, holders); len(good) > 0 {
+		holders = good
+	}
 	if len(holders) == 0 {
 		return status.Errorf(codes.ResourceExhausted, "the snapshot is on %s. None of them answers, and has a pool that works",
 			strings.Join(source.Status.Attempt.Holders, ", "))

@@ -34,7 +34,7 @@ const (
 	evicted  // its guard pod is gone, so nothing can block the drain any more
 )
 
-// planDrains returns the claims that need each cordoned machine. A machine with an empty entry may be
+// planDrains returns the claims and snapshots that need each cordoned machine. A machine with an empty entry may be
 // drained. The drains that have come furthest have priority.
 func (c *cluster) planDrains(progress map[string]int) map[string][]string {
 	needed, absent := map[string][]string{}, map[string]bool{}
@@ -42,7 +42,7 @@ func (c *cluster) planDrains(progress map[string]int) map[string][]string {
 	slices.SortStableFunc(names, func(x, y string) int { return progress[y] - progress[x] })
 	for _, name := range names {
 		if c.machines[name].cordoned {
-			needed[name] = c.claimsNeeding(name, absent)
+			needed[name] = append(c.claimsNeeding(name, absent), c.snapshotsNeeding(name, absent)...)
 			absent[name] = len(needed[name]) == 0 || progress[name] == evicted
 		}
 	}

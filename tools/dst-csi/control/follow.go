@@ -5,6 +5,7 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -30,19 +31,20 @@ type history struct {
 	all          []*api.DstSnapshot // the newest first
 	base         *api.DstSnapshot   // or nil
 	rebuildAfter time.Duration
-	needsBase    bool // the result of follow: a base is to exist
+	transfers    map[string]int // of all histories, by their new machine. Those that wait for a base count, too
+	needsBase    bool           // the result of follow: a base is to exist
 }
 
 func baseName(v *api.DstVolume) string { return nameFor("b", v.Spec.UUID) }
 
 // histories sorts the snapshots by their volume.
 func (c *cluster) histories(rebuildAfter time.Duration) map[string]*history {
-	all := map[string]*history{}
+	all, transfers := map[string]*history{}, map[string]int{}
 	for i := range c.snapshots {
 		s := &c.snapshots[i]
 		h := all[s.Spec.UUID]
 		if h == nil {
-			h = &history{cluster: c, rebuildAfter: rebuildAfter}
+			h = &history{cluster: c, rebuildAfter: rebuildAfter, transfers: transfers}
 			if v := c.volume(s.Spec.Volume); v != nil && v.Spec.UUID == s.Spec.UUID && !v.Spec.Destroy {
 				h.origin = v
 			}
@@ -52,6 +54,9 @@ func (c *cluster) histories(rebuildAfter time.Duration) map[string]*history {
 			h.base = s
 		} else if s.IsReady() && !s.Spec.Destroy && s.Spec.Clone == "" {
 			h.all = append(h.all, s)
+			if t := s.Status.Transfer; t != nil && t.Error == "" && t.Step != api.StepDone {
+				transfers[t.To]++
+			}
 		}
 	}
 	for _, h := range all {
@@ -69,6 +74,11 @@ func (c *cluster) has(s *api.DstSnapshot, name string) bool {
 
 func (c *cluster) hasGood(s *api.DstSnapshot, name string) bool {
 	return c.has(s, name) && !s.Status.Parts[name].Damaged
+}
+
+// withGoodCopy returns those of the machines that can read an undamaged copy now.
+func (c *cluster) withGoodCopy(s *api.DstSnapshot, machines []string) []string {
+	return slices.DeleteFunc(slices.Clone(machines), func(name string) bool { return !c.hasGood(s, name) })
 }
 
 // homesOf returns the machines that are to have a snapshot. Those of a deleted volume stay where they are, and
@@ -89,16 +99,18 @@ func (h *history) homesOf(s *api.DstSnapshot, newer []string) (homes []string) {
 			homes, spec.Replicas = append(homes, name), append(spec.Replicas, api.Replica{Machine: name})
 		}
 	}
+	t := s.Status.Transfer
+	isNew := func(name string) bool { return t != nil && t.To == name }
 	for _, name := range s.Status.Attempt.Holders {
-		m, t := h.machine(name), s.Status.Transfer
-		if (s.StateOn(name) == api.PartReady || (t != nil && t.To == name)) &&
+		if m := h.machine(name); (s.StateOn(name) == api.PartReady || (isNew(name) && !t.IsStuck())) &&
 			m.Address != "" && !m.PoolFailed && !m.evacuate && !m.deleted && m.silence < h.rebuildAfter {
 			add(name)
 		}
 	}
+	isSound := func(name string) bool { return !isNew(name) && !s.Status.Parts[name].Unusable }
 	for missing := s.Status.Wanted - len(homes); missing > 0 && h.mayRebuild(); missing-- {
-		add(cmp.Or(h.chooseMachine(&spec, false, "", func(name string) bool { return slices.Contains(newer, name) }),
-			h.chooseMachine(&spec, false, "", nil)))
+		add(cmp.Or(h.chooseMachine(&spec, false, "", func(name string) bool { return isSound(name) && slices.Contains(newer, name) }),
+			h.chooseMachine(&spec, false, "", isSound), h.chooseMachine(&spec, false, "", nil)))
 	}
 	return homes
 }
@@ -115,7 +127,8 @@ func (h *history) nextTransfer(s *api.DstSnapshot, homes []string) (from, to str
 		return "", ""
 	}
 	rank := func(name string) int {
-		return 2*boolToInt(h.hasGood(s, name)) + boolToInt(slices.Contains(homes, name))
+		hasFailed := s.Status.Transfer.IsStuck() && s.Status.Transfer.From == name
+		return 4*boolToInt(h.hasGood(s, name)) - 2*boolToInt(hasFailed) + boolToInt(slices.Contains(homes, name))
 	}
 	from = slices.MaxFunc(sources, func(x, y string) int { return rank(x) - rank(y) })
 	for _, name := range homes {
@@ -139,7 +152,10 @@ func (h *history) goesOn(s *api.DstSnapshot, homes []string) bool {
 		return max(from.silence, to.silence) < h.rebuildAfter && !from.isGone()
 	}
 	best, _ := h.nextTransfer(s, homes)
-	return h.machine(t.To).hasPool() && (h.hasGood(s, t.From) || (h.has(s, t.From) && !h.hasGood(s, best) && !h.has(s, t.To)))
+	if !h.machine(t.To).hasPool() || (t.IsStuck() && best != t.From && best != t.To) {
+		return false
+	}
+	return h.hasGood(s, t.From) || (h.has(s, t.From) && !h.hasGood(s, best) && !h.has(s, t.To))
 }
 
 // baseFor returns the name in the pool of what a transfer begins with. ok is false while it waits for a base.
@@ -168,75 +184,102 @@ func (h *history) baseFor(index int, from, to string) (name string, ok bool) {
 	return api.CopyName(h.origin.Name, h.origin.Spec.UUID), true
 }
 
-func (c *cluster) countTransfers(to string) (n int) {
-	for _, s := range c.snapshots {
-		n += boolToInt(s.Status.Transfer != nil && s.Status.Transfer.To == to && s.Status.Transfer.Error == "")
-	}
-	return n
-}
-
 // begin lists the new machine as a holder, so that it removes its replica if the snapshot is deleted meanwhile.
 func begin(s *api.DstSnapshot, from, to, base string) {
 	s.Status.Transfer = &api.Transfer{ID: fmt.Sprintf("%08x", rand.Uint32()), From: from, To: to, Base: base, Step: api.StepDescribe}
 	if !slices.Contains(s.Status.Attempt.Holders, to) {
 		s.Status.Attempt.Holders = append(s.Status.Attempt.Holders, to)
 	}
-	if s.StateOn(to) != api.PartReady {
+	if s.StateOn(to) != api.PartReady && !s.Status.Parts[to].Unusable {
 		s.Status.Parts[to] = api.Part{ID: s.Status.Attempt.ID, State: api.PartLost}
 	}
 }
 
 // release lets the machines that are no homes give up their copy, one at a time, and then forgets them.
 func (h *history) release(s *api.DstSnapshot, homes []string) {
-	good := slices.DeleteFunc(slices.Clone(homes), func(name string) bool { return !h.hasGood(s, name) })
-	if len(good) < s.Status.Wanted || h.cloneOf(s.Name) != nil {
+	if len(h.withGoodCopy(s, homes)) < s.Status.Wanted || h.cloneOf(s.Name) != nil {
 		return
 	}
 	a := s.Status.Attempt
-	a.Holders = slices.DeleteFunc(a.Holders, func(name string) bool {
-		return !slices.Contains(homes, name) && (s.StateOn(name) != api.PartReady || h.machine(name).isGone())
-	})
-	if i := slices.IndexFunc(a.Holders, func(name string) bool { return !slices.Contains(homes, name) && h.has(s, name) }); i >= 0 {
-		s.Status.Surplus = a.Holders[i]
+	a.Holders = slices.DeleteFunc(a.Holders, func(name string) bool { return !slices.Contains(homes, name) && !h.mayHave(s, name) })
+	for _, name := range a.Holders {
+		if !slices.Contains(homes, name) && h.machine(name).hasPool() && (s.Status.Surplus == "" || h.has(s, name)) {
+			s.Status.Surplus = name
+		}
 	}
 }
 
-// follow changes the status of each snapshot. One of them at a time has a transfer.
-func (h *history) follow() {
-	homes, busy := make([][]string, len(h.all)), false
-	for i, s := range h.all {
-		s.Status.Wanted = cmp.Or(s.Status.Wanted, len(s.Status.Attempt.Holders))
-		if h.origin != nil {
-			s.Status.Wanted = h.origin.Spec.Copies
+func (c *cluster) mayHave(s *api.DstSnapshot, name string) bool {
+	return (s.StateOn(name) == api.PartReady || s.Status.Parts[name].Unusable) && !c.machine(name).isGone()
+}
+
+// count lists the machines that have returned with a copy, and sets how many copies a snapshot is to have.
+func (h *history) count(s *api.DstSnapshot) {
+	a, copies := s.Status.Attempt, len(s.Status.Attempt.Holders)
+	for _, name := range slices.Sorted(maps.Keys(s.Status.Parts)) {
+		if copies = max(copies, s.Status.Parts[name].Copies); h.mayHave(s, name) && !slices.Contains(a.Holders, name) {
+			a.Holders = append(a.Holders, name)
 		}
-		homes[i] = h.homesOf(s, homes[max(i-1, 0)])
-		if s.Status.Transfer != nil && !h.goesOn(s, homes[i]) {
+	}
+	s.Status.Wanted = cmp.Or(s.Status.Wanted, min(copies, api.MaxCopies))
+	if h.origin != nil {
+		s.Status.Wanted = h.origin.Spec.Copies
+	}
+}
+
+// follow changes the status of each snapshot. One of them at a time has a transfer that works.
+func (h *history) follow() {
+	type plan struct {
+		homes    []string
+		from, to string
+	}
+	plans, busy := make([]plan, len(h.all)), false
+	for i, s := range h.all {
+		p := &plans[i]
+		h.count(s)
+		p.homes = h.homesOf(s, plans[max(i-1, 0)].homes)
+		p.from, p.to = h.nextTransfer(s, p.homes)
+		if s.Status.Transfer != nil && !h.goesOn(s, p.homes) {
 			s.Status.Transfer = nil
 		}
 		if t := s.Status.Transfer; t != nil {
-			// A snapshot whose transfer fails does not hold up the others.
 			busy = busy || t.Error == ""
-			h.needsBase = h.needsBase || (h.base != nil && h.base.IsReady() && t.Base == h.base.CopyName())
+			h.needsBase = h.needsBase || (h.base != nil && h.base.IsReady() && t.Base == h.base.CopyName() && !t.IsStuck())
 		}
 	}
 	for i, s := range h.all {
-		from, to := h.nextTransfer(s, homes[i])
-		if busy || to == "" || s.Status.Transfer != nil {
+		p := &plans[i]
+		if busy || p.to == "" || s.Status.Transfer != nil {
 			continue
 		}
-		if busy = true; h.countTransfers(to) < rebuildsPerMachine {
-			if base, ok := h.baseFor(i, from, to); ok {
-				begin(s, from, to, base)
-			}
+		if busy = true; h.transfers[p.to] >= rebuildsPerMachine {
+			h.needsBase = h.base != nil
+			continue
+		}
+		h.transfers[p.to]++
+		if base, ok := h.baseFor(i, p.from, p.to); ok {
+			begin(s, p.from, p.to, base)
 		}
 	}
 	for i, s := range h.all {
 		// A copy that is no longer needed may still be the base for an older snapshot.
 		if s.Status.Surplus = ""; !busy {
-			h.release(s, homes[i])
+			h.release(s, plans[i].homes)
 		}
 		h.summarize(s)
 	}
+}
+
+// snapshotsNeeding returns the snapshots whose last good copy is on a machine, if the absent ones do not count.
+func (c *cluster) snapshotsNeeding(machine string, absent map[string]bool) (names []string) {
+	for i := range c.snapshots {
+		s := &c.snapshots[i]
+		if s.IsReady() && !s.Spec.Destroy && s.Spec.Clone == "" && c.has(s, machine) &&
+			!slices.ContainsFunc(c.withGoodCopy(s, s.Status.Attempt.Holders), func(name string) bool { return name != machine && !absent[name] }) {
+			names = append(names, "snapshot "+s.Name)
+		}
+	}
+	return names
 }
 
 // summarize sets the columns of "kubectl get".

@@ -92,7 +92,7 @@ func TestSnapshotIsMended(t *testing.T) {
 	damaged := func() string {
 		return e.sh("on %s dstctl snapshot scrub --json 2> /dev/null | jq '.[0].damaged'", holder)
 	}
-	e.sh(`on %s sh -ec 'lv=$(lvs --noheadings -o lv_full_name -S "lv_name =~ [+][0-9a-f]{8}$" | xargs)
+	e.sh(`on %s sh -ec 'lv=$(dstctl pool show --json | jq -r ".snapshots[0].device" | cut -d/ -f3-)
 		lvchange -prw $lv; lvchange -ay -K $lv
 		dd if=/dev/urandom of=/dev/$lv bs=1M seek=$(dstctl pool show --json | jq ".snapshots[0].data_offset | tonumber / 1048576") count=1 oflag=direct
 		lvchange -an $lv; lvchange -pr $lv'`, holder)
@@ -103,7 +103,7 @@ func TestSnapshotIsMended(t *testing.T) {
 		return e.sh("on %s dstctl pool show --json | jq -r '.snapshots[0].damaged'", holder) == "no"
 	})
 	if e.snapshotsRest(1); damaged() != "false" {
-		t.Fatal("the scrub still finds damage")
+		t.Fatal("the scrub still finds damage:", e.sh("on %s dstctl snapshot scrub --json; on %[1]s dstctl pool show --json | jq -c .snapshots", holder))
 	}
 	e.has(e.use(e.provision(claim{name: "clone", source: source}), "n5"), records)
 }

@@ -151,6 +151,10 @@ spec:
                 additionalProperties:
                   description: Part is the snapshot of one copy.
                   properties:
+                    copies:
+                      description: Copies is the number of copies that the volume
+                        had.
+                      type: integer
                     damaged:
                       description: Damaged says that a scrub or a transfer has found
                         bad blocks in it.
@@ -171,6 +175,10 @@ spec:
                     state:
                       description: PartState is the state of a Part.
                       type: string
+                    unusable:
+                      description: Unusable says that the pool may still have this
+                        lost part, but can't read it.
+                      type: boolean
                   required:
                   - error
                   - id
@@ -210,6 +218,8 @@ spec:
                   failedAt:
                     format: int64
                     type: integer
+                  failures:
+                    type: integer
                   filled:
                     description: Filled is from "dstctl copy fill".
                     format: int64
@@ -242,6 +252,7 @@ spec:
                 - damaged
                 - error
                 - failedAt
+                - failures
                 - filled
                 - from
                 - id
