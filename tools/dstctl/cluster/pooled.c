@@ -235,11 +235,13 @@ int check_exists(const struct pooled *vol)
 /* Returns why the pool of a machine can't be used, or NULL. */
 const char *why_unusable(const struct machine *machine)
 {
+	const char *error = json_text(machine->view, "error");
+
 	if (machine->away)
 		return textf("can't reach %s: %s. Check 'ssh %s dstctl version'", machine->name,
 			     machine->away, machine->name);
 	if (!json_object_get(machine->view, "pool"))
-		return textf("%s: %s", machine->name, json_text(machine->view, "error"));
+		return textf("%s: %s", machine->name, *error ? error : "its pool can't be read");
 	return NULL;
 }
 

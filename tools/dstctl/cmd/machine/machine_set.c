@@ -59,7 +59,7 @@ static int store(json_t *changes)
 	share_settings(&cluster);
 	for (m = cluster.all; m < cluster_end(&cluster); m++)
 		if (m->away)
-			warn("warning: %s learns of this when it is back", m->name);
+			warn("warning: %s learns of this when it is back: %s", m->name, m->away);
 	return store_settings(&cluster, changes);
 }
 
