@@ -89,21 +89,22 @@ func TestSnapshotIsMended(t *testing.T) {
 	s := e.use(c, "n5")
 	records := e.fill(s)
 	source, holder := e.snapshot(c, "one"), e.snapshotsRest(1)[0]
-	damaged := func() string {
-		return e.sh("on %s dstctl snapshot scrub --json 2> /dev/null | jq '.[0].damaged'", holder)
+	damage := func() string { return e.sh("on %s dstctl pool show --json | jq -r .snapshots[0].damaged", holder) }
+	scrub := func() string {
+		e.sh("on %s dstctl snapshot scrub", holder)
+		return damage()
 	}
-	e.sh(`on %s sh -ec 'lv=$(dstctl pool show --json | jq -r ".snapshots[0].device" | cut -d/ -f3-)
+	e.sh(`on %s env DM_DISABLE_UDEV=1 sh -ec 'snapshot=$(dstctl pool show --json | jq .snapshots[0])
+		lv=$(echo $snapshot | jq -r .device[5:]) offset=$(echo $snapshot | jq -r .data_offset)
 		lvchange -prw $lv; lvchange -ay -K $lv
-		dd if=/dev/urandom of=/dev/$lv bs=1M seek=$(dstctl pool show --json | jq ".snapshots[0].data_offset | tonumber / 1048576") count=1 oflag=direct
+		dd if=/dev/urandom of=$(lvs --noheadings -o lv_dm_path $lv | xargs) bs=1M seek=${offset}B count=1 oflag=direct conv=nocreat
 		lvchange -an $lv; lvchange -pr $lv'`, holder)
-	if damaged() != "true" {
-		t.Fatal("the scrub finds no damage")
+	if got := scrub(); got == "no" || got == "all" {
+		t.Fatal("the scrub finds this damage:", got)
 	}
-	e.until(4*time.Minute, "the snapshot is mended", func() bool {
-		return e.sh("on %s dstctl pool show --json | jq -r '.snapshots[0].damaged'", holder) == "no"
-	})
-	if e.snapshotsRest(1); damaged() != "false" {
-		t.Fatal("the scrub still finds damage:", e.sh("on %s dstctl snapshot scrub --json; on %[1]s dstctl pool show --json | jq -c .snapshots", holder))
+	e.until(4*time.Minute, "the snapshot is mended", func() bool { return damage() == "no" })
+	if e.snapshotsRest(1); scrub() != "no" {
+		t.Fatal("the scrub still finds damage:", damage())
 	}
 	e.has(e.use(e.provision(claim{name: "clone", source: source}), "n5"), records)
 }
