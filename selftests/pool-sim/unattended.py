@@ -1,6 +1,7 @@
 """Stories of six machines in which nobody repairs anything. Only the timers run."""
 import os
 import time
+from pathlib import Path
 from random import Random
 
 import oracle
@@ -11,12 +12,17 @@ from model import Snapshot, Volume, all_lvs, device_in, resized, snapshots, volu
 from system import Process, demand, say, write_file
 
 SEEDS = range(500000, 600000)
+SERVICES_RETURN = range(545000, 546000)
+TWO_DIE = range(546000, 547000)
+DEFAULT_DELAY = range(547000, 548000)
+TURNED_OFF = range(548000, 549000)
 SITE_DIES = range(549000, 550000)
 TWO_POOLS = range(550000, 600000)
 NAMES = "alpha", "beta", "gamma", "delta", "epsilon", "omega"
 DELAY = 180             # seconds, after which a lost node is rebuilt
 OVERDUE = DELAY + 200   # by then, each timer has seen that
 PATIENCE = 900
+EVENTS = "/run/dst-pool/moves.log"
 KINDS = {
     "pair": "", "three": "--copies 3", "parity": "--parity 2+1", "plain": "--failover 0",
     "shared": "--shared", "pinned": "", "served": "", "sites": "",
@@ -93,10 +99,15 @@ class Cluster:
         for machine in machines if two_pools else []:
             machine.create_second_pool()
         machines[0].must(f"machine add {' '.join(NAMES[1:])}")
-        self.anywhere(f"cluster set --heal-after {DELAY}")
+        if seed not in DEFAULT_DELAY:
+            self.anywhere(f"cluster set --heal-after {DELAY}")
         kinds = ["pair", *self.dice.sample(list(KINDS)[1:], 3)]
         if two_pools:
             kinds[-1] = "slow"
+        if seed in SERVICES_RETURN:
+            kinds = ["pair", "served"]
+        if seed in TWO_DIE:
+            kinds = ["pair", "shared", "sites"]
         if seed in SITE_DIES and "sites" not in kinds:
             kinds[-1] = "sites"
         # The second site is known as such from its first asynchronous copy on.
@@ -153,6 +164,8 @@ class Cluster:
             stands_by = bool(volume.status_on(machine))
             if self.kinds[volume] == "served" and machine not in self.services:
                 demand(not stands_by, f"{machine} lacks the services, but has attached {volume}")
+                if places.get(machine) == "data" and "services-missing" not in str(machine.ask("status").json):
+                    return f"the status on {machine} does not say that it lacks the services"
                 if places.get(machine) == "data" and set(self.services) & set(self.working()) - set(places):
                     return f"the copy of {volume} stays on {machine}, which lacks the services"
             elif volume.failover and places.get(machine) == "data" and not stands_by:
@@ -204,6 +217,29 @@ class Cluster:
         self.pause(seconds)
         demand(copies() == before, f"{why}, but the pools have changed from {before} to {copies()}")
 
+    def status_says_why(self, victim: Machine) -> None:
+        for volume in volumes:
+            if victim in volume.roles and volume.find_primary():
+                demand("'healing':" in str(volume.primary.ask(f"status {volume}").json),
+                       f"the status does not say why {volume} does not heal")
+
+    def moves_have_events(self, before: dict[Volume, dict[Machine, str]]) -> None:
+        """No machine that works may have rebooted since."""
+        events = []
+        for machine in self.working():
+            with machine.inside():
+                events += Path(EVENTS).read_text().splitlines() if os.path.exists(EVENTS) else []
+        for volume, roles in before.items():
+            for machine in set(volume.roles) - set(roles):
+                demand(any(volume.uuid in event and f"It is rebuilt on {machine}" in event for event in events),
+                       f"no event tells why {volume} has a node on {machine}")
+
+    def is_near_outage(self) -> bool:
+        """One more absent machine would make healing wait. Without the second site, two of five are too many."""
+        return len(self.lost) == 2 or ("sites" in self.kinds.values() and any(
+            machine in volume.roles for machine in self.lost if machine != machines[-1] for volume in volumes
+            if self.kinds[volume] == "pinned"))
+
     def pick_victim(self) -> Machine:
         return self.dice.choice([m for volume in volumes for m in volume.roles if m in self.working()])
 
@@ -231,12 +267,16 @@ def returns_soon(cluster: Cluster) -> None:
     cluster.boot(victim)
 
 
-def returns_late(cluster: Cluster) -> None:
-    victim = cluster.pick_victim()
+def returns_late(cluster: Cluster, victim: Machine | None = None) -> None:
+    victim = victim or cluster.pick_victim()
     cluster.take_down(victim)
     cluster.pause(45)
     cluster.await_rest()
     cluster.boot(victim)
+
+
+def services_return(cluster: Cluster) -> None:
+    returns_late(cluster, cluster.dice.choice(cluster.services))
 
 
 def maintenance(cluster: Cluster) -> None:
@@ -244,9 +284,38 @@ def maintenance(cluster: Cluster) -> None:
     cluster.anywhere(f"machine set {victim} --maintenance on")
     victim.shut_down()
     cluster.nothing_moves(OVERDUE, f"{victim} is in maintenance")
+    cluster.status_says_why(victim)
     cluster.boot(victim)
     cluster.pause(60)
     cluster.anywhere(f"machine set {victim} --maintenance off")
+
+
+def healing_is_off(cluster: Cluster) -> None:
+    victim = cluster.pick_victim()
+    cluster.anywhere("cluster set --heal off")
+    cluster.take_down(victim)
+    cluster.nothing_moves(OVERDUE, "healing is off")
+    cluster.status_says_why(victim)
+    cluster.anywhere("cluster set --heal on")
+    cluster.await_rest()
+    cluster.boot(victim)
+
+
+def default_delay(cluster: Cluster) -> None:
+    dies(cluster)
+    cluster.nothing_moves(560, "ten minutes have not passed")
+    cluster.await_rest()
+    cluster.anywhere(f"cluster set --heal-after {DELAY}")
+
+
+def two_die(cluster: Cluster) -> None:
+    """They are two of the five machines of the first site, but the first one has been healed away."""
+    pair = next(each for each in volumes if cluster.kinds[each] == "pair")
+    for _ in range(2):
+        cluster.await_rest()
+        cluster.lost.append(cluster.dice.choice(list(pair.roles)))
+        cut_power(cluster.lost[-1:], 100)
+        cluster.pause(30)
 
 
 def outage(cluster: Cluster) -> None:
@@ -323,6 +392,8 @@ def power_cut_in_change_of_class(cluster: Cluster) -> None:
     cluster.boot(victim)
 
 
+FIRST_FAULTS = {SERVICES_RETURN: services_return, TWO_DIE: two_die, DEFAULT_DELAY: default_delay,
+                TURNED_OFF: healing_is_off, SITE_DIES: second_site_dies}
 POOL_FAULTS = (second_pool_dies, power_cut_in_change_of_class) * 3
 FAULTS = (dies, dies, disk_dies, disk_dies, returns_soon, returns_late, maintenance, outage,
           returns_in_rebuild, power_cut_in_rebuild, power_cut_in_rebuild)
@@ -332,18 +403,19 @@ def play(seed: int, rounds: int) -> None:
     dice = Random(seed)
     two_pools = seed in TWO_POOLS
     cluster, faults = Cluster(dice), dice.choices(FAULTS + POOL_FAULTS * two_pools, k=rounds)
-    if seed in SITE_DIES:
-        faults[0] = second_site_dies
+    faults[0] = next((fault for seeds, fault in FIRST_FAULTS.items() if seed in seeds), faults[0])
     say(f"seed {seed}: nobody repairs {', '.join(each.__name__ for each in faults)}")
     cluster.set_up(seed)
     for number, fault in enumerate(faults):
-        # After a third loss, healing would rightly wait.
-        if len(cluster.lost) == 2:
+        if cluster.is_near_outage():
             break
         dice.seed(f"{seed} {number}")
         say(f"---- round {number + 1}: {fault.__name__}")
         if number:
             cluster.take_snapshot(f"day{number}")
+        before = {volume: volume.roles for volume in volumes}
         fault(cluster)
         cluster.pause(30)
         cluster.await_rest()
+        if fault in (dies, disk_dies):
+            cluster.moves_have_events(before)
