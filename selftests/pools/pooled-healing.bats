@@ -254,3 +254,17 @@ begin_slowly() {
 	equal places "$(places a)" a,c/w
 	intact a
 }
+
+@test "a witness leaves its machine to a lost copy that has no other place in its zone" {
+	warning_allow 'learns of this'
+	cluster c
+	on a machine set a c --zone north
+	on a machine set b w --zone south
+	lose b
+	tick a a
+	equal places "$(places a)" a,w/c
+	all_well a w c
+	isolate a
+	becomes w primary
+	intact w
+}

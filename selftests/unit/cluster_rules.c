@@ -21,7 +21,7 @@ static unsigned int seed;
 static const char *class;	/* of the volumes in this cluster */
 /* How often the interesting cases came up. A generator that never reaches them tests nothing. */
 static unsigned int placed, refused, healed, waits[WAIT_LAST_COPY + 1], steps[STEP_FORGET + 1];
-static unsigned int orders[STEP_FORGET + 1];
+static unsigned int orders[STEP_FORGET + 1], places;
 
 static void must(bool holds, const char *claim, int line)
 {
@@ -230,6 +230,33 @@ static void check_evenness(void)
 		MUST(sends[i] <= 2 * share && (int)view.machines[i].rebuilds <= 2 * share);
 }
 
+/* Two zones have two machines each. Whichever is lost, the copies end in different zones. */
+static void check_zones(void)
+{
+	struct volume_view *v = volumes;
+	struct decision d;
+	int lost, i;
+
+	for (lost = 0; lost < 2; lost++) {
+		equal_machines(4);
+		for (i = 0; i < view.nr; i++)
+			view.machines[i].zone = i < 2 ? "north" : "south";
+		add_volume(v);
+		v->primary = v->nodes[!lost].machine;
+		v->nodes[lost].condition = NODE_LOST;
+		v->nodes[lost].lost_ms = DELAY_MS;
+		view.machines[v->nodes[lost].machine].state = MACHINE_AWAY;
+		for (i = 0; i < 2 && v->nodes[lost].condition; i++) {
+			d = plan_healing(&view, v);
+			MUST(!d.wait);
+			v->nodes[d.node].machine = d.to;
+			v->nodes[d.node].condition = NODE_WORKS;
+		}
+		MUST(!v->nodes[lost].condition);
+		MUST(!same_zone(v->nodes[0].machine, v->nodes[1].machine));
+	}
+}
+
 /* A new machine gets its share, and a second rebalance finds nothing to do. */
 static void check_balance(void)
 {
@@ -354,8 +381,13 @@ static void check_healing(void)
 	healed++;
 	n = &v->nodes[d.node];
 	MUST(may_heal(v, n) && may_get(v, n, d.to));
+	places += d.cause == CAUSE_PLACE;
 	if (d.cause == CAUSE_LOST)
 		MUST(is_due(n));
+	else if (d.cause == CAUSE_PLACE)
+		MUST(n->role == ROLE_WITNESS && n->condition == NODE_WORKS &&
+		     takes_nodes(&view.machines[n->machine], v->copy_bytes, false) &&
+		     (is_due(&v->nodes[1]) || is_due(&v->nodes[2])));
 	else
 		MUST(n->no_standby && (n->role == ROLE_WITNESS || v->marks[d.to] & MARK_SERVICES));
 }
@@ -371,7 +403,8 @@ static void check_steps(void)
 	equal_machines(5);
 	random_volume(v, 3 + !one_in(4));
 	*move = (struct move_view){
-		.phase = v->nr > 3 && !one_in(4) ? MOVE_BEGUN : 1 + below(3), .cause = below(3),
+		.phase = v->nr > 3 && !one_in(4) ? MOVE_BEGUN : 1 + below(3),
+		.cause = below(old->role == ROLE_WITNESS ? CAUSE_ORDER : CAUSE_PLACE),
 		.node = one_in(6) ? NO_INDEX : 1, .to = 3, .successor = v->nr > 3 ? 3 : NO_INDEX,
 		.has_slot = !one_in(4),
 	};
@@ -493,6 +526,7 @@ int main(int argc, char **argv)
 	int i;
 
 	check_votes();
+	check_zones();
 	for (seed = argc > 1 ? last : 1; seed <= last; seed++) {
 		srandom(seed);
 		check_placement();
@@ -509,7 +543,7 @@ int main(int argc, char **argv)
 	}
 	if (argc > 1)
 		return 0;
-	MUST(placed > SEEDS / 10 && refused > SEEDS / 10 && healed > SEEDS / 10);
+	MUST(placed > SEEDS / 10 && refused > SEEDS / 10 && healed > SEEDS / 10 && places);
 	for (i = 0; i <= WAIT_LAST_COPY; i++)
 		MUST(waits[i]);
 	for (i = 0; i <= STEP_FORGET; i++)

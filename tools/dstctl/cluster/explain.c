@@ -29,7 +29,11 @@ const char *lack_text(const struct cluster_view *view, const struct wish *wish, 
 	case LACK_SECOND_SITE:
 		return "is a second site";
 	case LACK_TAKEN:
-		return "has a node or a former copy of the volume";
+		if (wish->marks[machine] & (MARK_COPY | MARK_WITNESS))
+			return "has another node of the volume";
+		return m->has_dead_pool ?
+		       "has the volume in a pool that has failed ('dstctl pool remove' there gives that up)" :
+		       "has a node or a former copy of the volume";
 	case LACK_CLASS:
 		return textf("has no working pool of %s", class_text(wish->class ?: ""));
 	case LACK_ROOM:
@@ -99,7 +103,11 @@ const char *wait_text(const struct cluster_view *view, const json_t *status,
 	case WAIT_WHOLE_DISK:
 		return textf("leaves %s alone, because it is not in a pool", what);
 	case WAIT_SECOND_SITE:
-		return textf("leaves %s alone, because it never copies between sites", what);
+		if (json_is(status, "policy", "sites"))
+			return textf("leaves %s alone, because it never copies between sites",
+				     what);
+		return textf("leaves %s alone, because %s. 'dstctl node replace' moves it", what,
+			     "this machine is the second site of another volume, so the others may be far away");
 	case WAIT_PERSON:
 		return textf("leaves %s alone, because a person has to decide about it", what);
 	case WAIT_POLICY:

@@ -112,13 +112,16 @@ static void forget_old_refusals(struct healer *h)
 			json_object_del(refusals, key);
 }
 
-static uint64_t count_copies(const struct volume_view *v)
+/* Returns the copies on other machines than the primary. */
+static uint64_t count_remote_copies(const json_t *status)
 {
+	const json_t *node;
 	uint64_t copies = 0;
-	int i;
+	size_t i;
 
-	for (i = 0; i < v->nr; i++)
-		copies += v->nodes[i].role == ROLE_COPY && v->nodes[i].condition == NODE_WORKS;
+	for_each_node(status, i, node)
+		copies += !json_flag(node, "witness") && json_is(node, "state", "in-sync") &&
+			  strstr(json_text(node, "where"), "://");
 	return copies;
 }
 
@@ -139,7 +142,7 @@ static bool needs_survey(struct healer *h, const json_t *status)
 		    !why_node_stays(&view, &v, i, CAUSE_LOST))
 			return true;
 	return d.node == NO_INDEX && v.has_services && view.heals && v.heals &&
-	       json_number(status, "standbys") + 1 < count_copies(&v);
+	       json_number(status, "standbys") < count_remote_copies(status);
 }
 
 /* The volumes with the fewest copies choose first, because the room may not suffice for all. */

@@ -8,7 +8,7 @@
 #define STALE_SECONDS	900
 
 static const char *const phases[] = { "", "planned", "begun", "dropped" };
-static const char *const causes[] = { "lost", "services", "balance", "order" };
+static const char *const causes[] = { "lost", "services", "balance", "place", "order" };
 
 static int index_in(const char *const *names, int nr, const char *name)
 {
@@ -294,6 +294,8 @@ static const char *reason_of(const json_t *status, const struct volume_view *vol
 		return textf("%s moves for an evacuation", node_text(status, node));
 	if (d->cause == CAUSE_BALANCE)
 		return textf("%s moves for a rebalance", node_text(status, node));
+	if (d->cause == CAUSE_PLACE)
+		return textf("%s leaves its machine to a lost copy", node_text(status, node));
 	if (d->cause == CAUSE_SERVICES)
 		return textf("%s can't stand by without the services", node_text(status, node));
 	return textf("%s has been lost for %s", node_text(status, node),

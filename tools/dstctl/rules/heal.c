@@ -111,6 +111,35 @@ static struct decision decide(const struct cluster_view *view, const struct volu
 	return d;
 }
 
+/*
+ * The machine of a witness may be the only one with room for a lost copy, or the only one in
+ * another zone. Then the witness moves first. Returns that decision, or else @copy.
+ */
+static struct decision make_place(const struct cluster_view *view, const struct volume_view *volume,
+				  struct decision copy)
+{
+	const struct node_view *n;
+	struct decision witness;
+	struct wish wish;
+
+	if (copy.wish.witness || (copy.wait && copy.wait != WAIT_MACHINE))
+		return copy;
+	for (n = volume->nodes; n < volume->nodes + volume->nr; n++) {
+		if (n->role != ROLE_WITNESS || n->condition != NODE_WORKS || n->machine == NO_INDEX)
+			continue;
+		wish = copy.wish;
+		wish.marks[n->machine] &= (uint8_t)~(MARK_WITNESS | MARK_TAKEN);
+		if (lack_of(view, &wish, n->machine) ||
+		    (!copy.wait && count_in_zone(view, &wish, n->machine) >=
+				   count_in_zone(view, &wish, copy.to)))
+			continue;
+		witness = decide(view, volume, (int)(n - volume->nodes), CAUSE_PLACE);
+		if (!witness.wait)
+			return witness;
+	}
+	return copy;
+}
+
 /* Decides about a volume that has no move. If all lost nodes wait, this is about the first one. */
 struct decision plan_healing(const struct cluster_view *view, const struct volume_view *volume)
 {
@@ -122,7 +151,7 @@ struct decision plan_healing(const struct cluster_view *view, const struct volum
 		all_work &= volume->nodes[i].condition == NODE_WORKS;
 		if (volume->nodes[i].condition < NODE_LOST)
 			continue;
-		d = decide(view, volume, i, CAUSE_LOST);
+		d = make_place(view, volume, decide(view, volume, i, CAUSE_LOST));
 		if (!d.wait)
 			return d;
 		first = first.node == NO_INDEX ? d : first;
@@ -200,8 +229,8 @@ static bool is_still_due(const struct cluster_view *view, const struct volume_vi
 		return false;
 	if (old->condition != (move->cause == CAUSE_LOST ? NODE_LOST : NODE_WORKS))
 		return false;
-	if (move->cause != CAUSE_LOST &&
-	    (!has_all_copies(volume) || moves_from_primary(volume, old)))
+	if (move->cause != CAUSE_LOST && (has_all_copies(volume) == (move->cause == CAUSE_PLACE) ||
+					  moves_from_primary(volume, old)))
 		return false;
 	why = why_node_stays(view, volume, move->node, move->cause);
 	/* A new primary counts the delay anew. */

@@ -42,6 +42,7 @@ struct pool_view {
  * @second_site: it has asynchronous copies, so it may be far away
  * @healed_away: it had nodes, and all of them were rebuilt elsewhere
  * @is_old:	it has DST 1.0, which lets each copy stand by
+ * @has_dead_pool: it has a pool that can't be read
  * @nr_pools:	number of @pools
  * @pools:	those that work
  * @witnesses:	how many it has
@@ -58,6 +59,7 @@ struct machine_view {
 	bool second_site;
 	bool healed_away;
 	bool is_old;
+	bool has_dead_pool;
 	int nr_pools;
 	struct pool_view pools[MAX_POOL_VIEWS];
 	uint32_t witnesses;
@@ -204,8 +206,11 @@ struct node_view {
 	bool relapsed;
 };
 
-/* An order comes from a person: "node add", "node replace", "machine evacuate" or a failback. */
-enum cause { CAUSE_LOST, CAUSE_SERVICES, CAUSE_BALANCE, CAUSE_ORDER };
+/*
+ * With CAUSE_PLACE, a witness leaves its machine to a lost copy. An order comes from a person:
+ * "node add", "node replace", "machine evacuate" or a failback.
+ */
+enum cause { CAUSE_LOST, CAUSE_SERVICES, CAUSE_BALANCE, CAUSE_PLACE, CAUSE_ORDER };
 enum move_phase { MOVE_NONE, MOVE_PLANNED, MOVE_BEGUN, MOVE_DROPPED };
 
 /**

@@ -66,8 +66,9 @@ static void take_problems(json_t *machine, const json_t *entry)
 	/* The machine of a mere copy is not down because the primary is. */
 	worsen(machine, json_flag(entry, "copy_unused") ? DEGRADED : health_of(entry));
 	if (*json_text(entry, "healing"))
-		add_problem(json_object_get(entry, "problems"), "healing", "healing %s",
-			    json_text(entry, "healing"));
+		add_problem(json_object_get(entry, "problems"),
+			    json_flag(entry, "healing_waits") ? "healing-waits" : "healing",
+			    "healing %s", json_text(entry, "healing"));
 	json_array_foreach(json_object_get(entry, "problems"), i, problem) {
 		json_object_set(problem, "of", json_object_get(entry, "name"));
 		json_array_append(json_object_get(machine, "problems"), problem);
@@ -397,15 +398,15 @@ static size_t print_problems(const json_t *machine, json_t *counts)
 }
 
 static void print_list_text(const json_t *machines, const json_t *volumes, const json_t *settings,
-			    bool brief)
+			    bool full)
 {
-	json_t *counts = brief ? kept(json_object()) : NULL;
+	json_t *counts = full || json_array_size(volumes) < 2 ? NULL : kept(json_object());
 	const json_t *machine;
 	size_t hidden = 0, i;
 
 	print_machines(machines);
 	print_settings(machines, settings);
-	if (brief)
+	if (!full && json_array_size(volumes) > MANY_VOLUMES)
 		print_volume_summary(volumes);
 	else
 		print_volumes(volumes);
@@ -425,8 +426,7 @@ static int report(const struct context *ctx, json_t *machines, json_t *volumes, 
 		print_json(json_pack("{s:O, s:O, s:O}", "machines", machines, "volumes", volumes,
 				     "settings", settings));
 	else
-		print_list_text(machines, volumes, settings,
-				json_array_size(volumes) > MANY_VOLUMES && !option(ctx, "full"));
+		print_list_text(machines, volumes, settings, option(ctx, "full"));
 	if (json_find(machines, "health", "down") || json_find(volumes, "health", "down"))
 		return EXIT_DOWN;
 	return json_find(machines, "health", "degraded") ||

@@ -17,6 +17,7 @@
  * @survey:	all machines
  * @copies:	for each move of a copy in this pass: "name", "uuid", "from" and "to"
  * @primaries:	likewise
+ * @has_fixed:	a volume is open, or has services
  * @failed:	the names of the volumes whose moves have failed
  */
 struct rebalance {
@@ -24,6 +25,7 @@ struct rebalance {
 	struct survey survey;
 	json_t *copies;
 	json_t *primaries;
+	bool has_fixed;
 	json_t *failed;
 };
 
@@ -121,9 +123,12 @@ static void move_primaries(struct rebalance *r)
 	bool moved = true;
 	int to, i;
 
-	for (i = 0; i < s->nr; i++)
+	for (i = 0; i < s->nr; i++) {
+		r->has_fixed |= s->volumes[i].has_services ||
+				json_number(json_array_get(s->statuses, (size_t)i), "open");
 		if (s->volumes[i].move.cause == CAUSE_BALANCE && option(r->ctx, "dry-run"))
 			s->volumes[i].move.phase = MOVE_NONE;
+	}
 	while (moved) {
 		for (moved = false, i = 0; i < s->nr; i++) {
 			to = better_primary(&s->view, &s->volumes[i]);
@@ -182,9 +187,11 @@ int cluster_rebalance(struct context *ctx)
 		print_json(json_pack("{s:b, s:O, s:O}", "dry_run", dry_run, "copies", copies,
 				     "primaries", primaries));
 	else if (!json_array_size(copies) && !json_array_size(primaries))
-		puts("No move would make the cluster more even");
+		printf("No move would make the cluster more even%s\n", r.has_fixed ?
+		       ". A primary that is open or has services stays, and so does its copy. The other copies of a volume with services move only to machines that have them" :
+		       "");
 	else if (dry_run)
-		puts("Nothing was changed");
+		puts("Nothing was changed. After these moves, the command may find further ones");
 	if (json_array_size(r.failed))
 		return refuse("these volumes have not moved: %s", join(r.failed, ", "));
 	return 0;

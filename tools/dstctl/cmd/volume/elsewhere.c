@@ -45,6 +45,19 @@ static json_t *holders_of(struct pooled *vol, bool witnesses)
 	return names;
 }
 
+/* Returns the number of each machine's node, which "node replace" and "node remove" take. */
+static const char *numbers_text(struct pooled *vol)
+{
+	json_t *texts = kept(json_array());
+	const struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (node_on(vol, m))
+			json_array_extend(texts, WORDS(textf("%s on %s", number_of(node_on(vol, m)),
+							     m->name)));
+	return join(texts, ", ");
+}
+
 static int print_remote(struct pooled *vol)
 {
 	json_t *copies = holders_of(vol, false), *witnesses = holders_of(vol, true);
@@ -68,6 +81,7 @@ static int print_remote(struct pooled *vol)
 	print_field(holders_word(v), "%s", join(copies, ", "));
 	if (json_array_size(witnesses))
 		print_field("witnesses", "%s", join(witnesses, ", "));
+	print_field("nodes", "%s", numbers_text(vol));
 	return 0;
 }
 

@@ -7,7 +7,8 @@
 #include "cmd/pooled.h"
 
 #define FORWARDED \
-	"volume set,volume policy,volume rebalance,volume scrub,node set,node suspend,node resume"
+	"volume set,volume policy,volume rebalance,volume scrub,volume upgrade,volume clear," \
+	"node set,node suspend,node resume,node resolve"
 
 /* Returns true if a command for the volume of its first argument works on all its machines. */
 bool goes_to_pools(const struct context *ctx)

@@ -200,6 +200,10 @@ static int check_machines(struct creation *c)
 		    (!json_is(copy, "machines", join(c->names, "+")) ||
 		     lvm_number(copy, "first_size") != c->size))
 			return refuse_name(vol, "with another size or on other machines");
+		if (json_object_get(m->view, "volume") &&
+		    !json_is(json_object_get(m->view, "volume"), "uuid", vol->uuid))
+			return refuse_with(EEXIST, "%s has a volume %s. Choose another name",
+					   m->name, vol->name);
 		/* A name in --on may mean another machine by now, so each copy counts. */
 		c->begun |= copy && (!json_is(copy, "state", "new") || !json_flag(copy, "blank"));
 	}
