@@ -125,11 +125,52 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	keep one
 	write_at 2M 128K
 	keep two
+	promised() { on a pool show --json | jq .pool.promised; }
+	before=$(promised)
+	# A sender that is killed leaves its clone, which takes no room. The next one deletes it.
+	inside a sh -c 'timeout -s KILL 30 dstctl snapshot send v two | sleep 31'
+	on a volume list | grep v.send-
+	equal promised "$(promised)" "$before"
 	on a snapshot send v one | on b snapshot receive copy
+	not grep v.send- <(on a volume list)
 	on a snapshot send v one two > "$stream"
 	[ "$(stat -c %s "$stream")" -lt 140000 ]
 	on b snapshot receive copy < "$stream"
 	arrived two
 	equal copies "$(on b snapshot list copy --json | jq -c 'map(.machines | length)')" '[2,2]'
 	all_well a b c
+}
+
+@test "the restricted key takes no stream for requests, and a key for 'receive' works" {
+	pools a b
+	on a volume create v --size 8M --on a
+	write_at 0 1M
+	keep one
+	restrict_key
+	run -1 inside a sh -c 'dstctl snapshot send v one | ssh b dstctl snapshot receive copy'
+	[[ $output == *"allows only 'dstctl pool serve'"* ]]
+	sed -i 's/pool serve/snapshot receive copy/' /root/.ssh/authorized_keys
+	inside a sh -c 'dstctl snapshot send v one | ssh b true'
+	arrived one
+}
+
+@test "a schedule keeps the snapshots of a stream that was cut" {
+	local hour
+	[ "${DST_KERNEL-}" = uml ] || skip "it sets the clock"
+	pools a b
+	on a volume create v --size 8M --on a
+	on a snapshot schedule v --hourly 1
+	defer date -s "@$((EPOCHSECONDS + 600))"
+	for hour in 1 2 3 4 5; do
+		write_at 0 3M
+		date -s "2027-03-01 $hour:10 UTC"
+		tick a
+		if ((hour == 1)); then
+			on a snapshot send v scheduled-20270301-0110 | on b snapshot receive copy
+		else
+			on a snapshot send v scheduled-20270301-0{1,$hour}10 | head -c 2M | not on b snapshot receive copy
+		fi
+	done
+	equal kept "$(on a snapshot list v --json | jq -r '.[].snapshot[-3:]' | xargs)" "110 210 410 510"
+	on a snapshot send v scheduled-20270301-0{1,2}10 --resume "$(on b snapshot receive copy --token)" | on b snapshot receive copy
 }

@@ -18,48 +18,63 @@ static void add_contents(struct disk_delta *delta, uint64_t end, bool zero)
 		ranges_add(&delta->contents, start, end, zero);
 }
 
-/* Returns false unless each line is understood. A range that is missed would spoil a backup. */
-static bool parse_delta(const char *text, uint64_t chunk, struct disk_delta *delta)
-{
-	const json_t *frame = split("superblock diff /diff /superblock", " ");
-	const json_t *kinds = split("same different left_only right_only", " ");
-	uintmax_t begin, length, end = 0;
-	char line[256], kind[16] = "";
-	size_t len;
-	bool gone;
-	int fields;
+/**
+ * struct parser - the state of read_delta()
+ * @delta:	the result
+ * @chunk:	the sectors of a chunk
+ * @end:	the chunk after the last range
+ * @kind:	the element in the last line
+ * @frame:	the elements that are no ranges
+ * @kinds:	those that are
+ */
+struct parser {
+	struct disk_delta *delta;
+	uint64_t chunk;
+	uintmax_t end;
+	char kind[16];
+	const json_t *frame;
+	const json_t *kinds;
+};
 
-	for (; *text; text += len + strspn(text + len, "\n")) {
-		len = strcspn(text, "\n");
-		snprintf(line, sizeof(line), "%.*s", (int)len, text);
-		fields = sscanf(line, " <%15[/a-z_] begin=\"%ju\" length=\"%ju\"", kind, &begin,
-				&length);
-		if (fields == 1 && has_word(frame, kind))
-			continue;
-		if (fields != 3 || !has_word(kinds, kind) || begin < end)
-			return false;
-		end = begin + length;
-		gone = !strcmp(kind, "left_only");
-		if (strcmp(kind, "same"))
-			ranges_add(&delta->changed, begin * chunk, end * chunk, gone);
-		add_contents(delta, begin * chunk, true);
-		add_contents(delta, end * chunk, gone);
+/* Each line must be understood. A range that is missed would spoil a backup. */
+static bool parse_line(const char *line, void *parser)
+{
+	struct parser *p = parser;
+	uintmax_t begin, length;
+	bool gone;
+	int fields = sscanf(line, " <%15[/a-z_] begin=\"%ju\" length=\"%ju\"", p->kind, &begin,
+			    &length);
+
+	if (*line == '\n' || (fields == 1 && has_word(p->frame, p->kind)))
+		return true;
+	if (fields != 3 || !has_word(p->kinds, p->kind) || begin < p->end) {
+		*p->kind = 0;
+		return false;
 	}
-	add_contents(delta, UINT64_MAX, true);
-	return !strcmp(kind, "/superblock");
+	p->end = begin + length;
+	gone = !strcmp(p->kind, "left_only");
+	if (strcmp(p->kind, "same"))
+		ranges_add(&p->delta->changed, begin * p->chunk, p->end * p->chunk, gone);
+	add_contents(p->delta, begin * p->chunk, true);
+	add_contents(p->delta, p->end * p->chunk, gone);
+	return true;
 }
 
 /* The caller frees the ranges in @delta, which is zeroed, in any case. */
 int read_delta(const struct pool *pool, const json_t *old, const json_t *new,
 	       struct disk_delta *delta)
 {
-	const char *text;
+	struct parser p = {
+		.delta = delta, .chunk = lvm_number(pool->thin, "chunk_size") >> 9,
+		.frame = split("superblock diff /diff /superblock", " "),
+		.kinds = split("same different left_only right_only", " "),
+	};
 
-	text = thin_read_metadata(pool, WORDS("thin_delta", "--snap1", json_text(old, "thin_id"),
-					      "--snap2", json_text(new, "thin_id")));
-	if (!text)
+	if (thin_read_metadata(pool, WORDS("thin_delta", "--snap1", json_text(old, "thin_id"),
+					   "--snap2", json_text(new, "thin_id")), parse_line, &p))
 		return EXIT_REFUSED;
-	if (parse_delta(text, lvm_number(pool->thin, "chunk_size") >> 9, delta))
+	add_contents(delta, UINT64_MAX, true);
+	if (!strcmp(p.kind, "/superblock"))
 		return 0;
 	return refuse("can't understand the output of thin_delta%s",
 		      old == new ? "" : ". Use a diff without OLD");

@@ -276,7 +276,8 @@ int spare_fill(const struct pool *pool, const json_t *copy, json_t *tags);
 
 /* thin.c */
 void thin_release_metadata(const struct pool *pool);
-const char *thin_read_metadata(const struct pool *pool, json_t *command);
+int thin_read_metadata(const struct pool *pool, json_t *command,
+		       bool (*take)(const char *line, void *arg), void *arg);
 int thin_finish_creation(const struct pool *pool);
 uint64_t thin_mapped(const json_t *lv);
 uint64_t thin_filled(const struct pool *pool);

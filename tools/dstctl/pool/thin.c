@@ -3,6 +3,7 @@
  * Talks to the kernel's thin pool directly, where LVM has no command.
  */
 #include <endian.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
 #include <stdalign.h>
@@ -80,24 +81,49 @@ void thin_release_metadata(const struct pool *pool)
 		try_program(message(pool, "release_metadata_snap"));
 }
 
+static void read_lines(int fd, bool (*take)(const char *line, void *arg), void *arg)
+{
+	FILE *file = fdopen(fd, "r");
+	bool wants_more = true;
+	char line[256];
+
+	while (file && fgets(line, sizeof(line), file))
+		wants_more = wants_more && take(line, arg);
+	if (file)
+		fclose(file);
+	else
+		close(fd);
+}
+
 /**
  * thin_read_metadata() - run a program of thin-provisioning-tools on the active pool
  * @pool:	the pool, which is locked
  * @command:	the program and its options
+ * @take:	gets each line of its output, which can be huge, until it returns false
+ * @arg:	for @take
  *
- * Return: its output, or NULL after an error message.
+ * Return: an exit status.
  */
-const char *thin_read_metadata(const struct pool *pool, json_t *command)
+int thin_read_metadata(const struct pool *pool, json_t *command,
+		       bool (*take)(const char *line, void *arg), void *arg)
 {
-	const char *text;
+	struct program program;
+	int ends[2];
 
 	thin_release_metadata(pool);
 	if (!program_run(message(pool, "reserve_metadata_snap")))
-		return NULL;
+		return EXIT_REFUSED;
+	if (pipe2(ends, O_CLOEXEC))
+		return refuse("can't make a pipe: %s", strerror(errno));
 	json_array_extend(command, WORDS(metadata_device(pool), "-m"));
-	text = program_run(command);
+	program_start_with(&program, command, -1, ends[1]);
+	close(ends[1]);
+	read_lines(ends[0], take, arg);
+	program_wait(&program, -1);
 	thin_release_metadata(pool);
-	return text;
+	if (program.status)
+		return refuse("%s has failed: %s", word_at(command, 0), program_error(&program));
+	return 0;
 }
 
 /**

@@ -146,8 +146,13 @@ int pool_serve(struct context *ctx)
 	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
 	struct lines lines = { .fd = STDIN_FILENO };
 	size_t count = kept_count();
+	const char *asked = getenv("SSH_ORIGINAL_COMMAND");
 	const json_t *request;
 
+	/* The input of another command, such as a stream, must never be taken for requests. */
+	if (asked && !strstr(asked, "dstctl pool serve"))
+		return refuse_with(EPERM, "this ssh key allows only 'dstctl pool serve'. %s",
+				   "Use another key for other commands");
 	if (check_system_uuid())
 		return EXIT_REFUSED;
 	setenv(STEP_VARIABLE, "1", 1);

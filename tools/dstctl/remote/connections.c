@@ -361,6 +361,8 @@ static int add_this_machine(struct cluster *cluster)
 
 	if (check_system_uuid())
 		return EXIT_REFUSED;
+	/* sshd may have forced this command. That says nothing about the agent of this machine. */
+	unsetenv("SSH_ORIGINAL_COMMAND");
 	uname(&host);
 	cluster->names = kept(json_object());
 	cluster->failures = kept(json_object());

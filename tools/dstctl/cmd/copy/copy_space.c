@@ -9,18 +9,25 @@
 #define LOCK_MS		2000
 #define SECONDS		"3"	/* thin_ls reads all mappings of a pool */
 
+static bool take_line(const char *line, void *by_id)
+{
+	uintmax_t bytes;
+	char id[32];
+
+	if (sscanf(line, "%31s %ju", id, &bytes) == 2)
+		json_object_set_new(by_id, id, number_json(bytes));
+	return true;
+}
+
 static void add_pool(const struct context *ctx, const struct pool *pool, json_t *all)
 {
 	json_t *command = WORDS("timeout", option(ctx, "wait") ? "0" : SECONDS, "thin_ls",
 				"--no-headers", "--format", "DEV,EXCLUSIVE_BYTES");
-	const json_t *words = split(thin_read_metadata(pool, command), "\n "), *lv;
-	json_t *by_id = kept(json_object());
-	uint64_t bytes;
+	json_t *by_id = kept(json_object()), *lv;
 	size_t i;
 
-	for (i = 0; word_at(words, i + 1); i += 2)
-		if (parse_number(word_at(words, i + 1), &bytes))
-			json_object_set_new(by_id, word_at(words, i), number_json(bytes));
+	if (thin_read_metadata(pool, command, take_line, by_id))
+		return;
 	json_array_foreach(pool->snapshots, i, lv)
 		json_object_set(all, json_text(lv, "name"),
 				json_object_get(by_id, json_text(lv, "thin_id")));

@@ -192,8 +192,11 @@ static int check_difference(const struct reception *r)
 	if (json_array_size(snapshots_called(&taken.vol.cluster, r->name, "ready")))
 		return refuse_with(EEXIST, "another snapshot %s@%s exists. Give a name after %s",
 				   r->ctx->args[0], r->name, r->ctx->args[0]);
-	return check_closed(r) || become_primary(r) || open_with_base(r) ||
-	       (!has_own_mark(r) && (check_unchanged(r) || check_fits_after(header->max_bytes)));
+	if (check_closed(r) || become_primary(r) || open_with_base(r))
+		return EXIT_REFUSED;
+	/* With parts, the comparison reads the whole volume. The one before the writes must do. */
+	return !has_own_mark(r) && ((!has_parts(base.snapshot) && check_unchanged(r)) ||
+				    check_fits_after(header->max_bytes));
 }
 
 static int grow_volume(const struct reception *r)
@@ -219,7 +222,8 @@ static int begin_writes(struct reception *r)
 	if (check_rollback_writable(&base) || store_reception(r, "mark", mark | ROLLBACK_WRITES))
 		return EXIT_REFUSED;
 	if (!set_rollback_mark(&base, mark) && !check_rollback_unused(&base) &&
-	    !check_unchanged(r) && !check_fits_after(json_number(r->state, "spooled")))
+	    !check_unchanged(r) && !check_fits_after(json_number(r->state, "spooled")) &&
+	    !check_not_interrupted())
 		return store_reception(r, "writes", 1);
 	if (taken.vol.primary)
 		remove_rollback_mark(&base);

@@ -23,6 +23,11 @@ static void stop(int signal)
 	is_stopped = signal;
 }
 
+int check_not_interrupted(void)
+{
+	return is_stopped ? refuse("the command was interrupted") : 0;
+}
+
 /* Returns NULL, or why there are fewer bytes. */
 static const char *read_all(int fd, u8 *into, size_t len)
 {
@@ -125,7 +130,7 @@ int stage_records(struct reception *r)
 			      before + r->stream.bytes) : !write_record(fd, &record))
 			status = refuse_write(r->staging);
 		stream_advance(&r->stream, &record);
-		show_progress(r->ctx, &meter, &r->stream);
+		show_progress(r->ctx, &meter, r->stream.bytes, r->stream.header.max_bytes);
 		if (!status && now_ms() >= store_at) {
 			status = store_position(r, fd, before);
 			store_at = now_ms() + STORE_MS;
@@ -160,7 +165,7 @@ int apply_records(struct reception *r, int target)
 		else if (!write_record(target, &record))
 			status = refuse_write(r->ctx->args[0]);
 		stream_advance(&spool, &record);
-		show_progress(r->ctx, &meter, &spool);
+		show_progress(r->ctx, &meter, spool.bytes, header.max_bytes);
 	}
 	close(fd);
 	if (status)

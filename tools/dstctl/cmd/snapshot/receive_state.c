@@ -77,8 +77,7 @@ static int create_staging(const struct reception *r)
 		json_array_extend(command, WORDS("--copies=1", "--here"));
 	else
 		json_array_extend(pass_options(r->ctx, command, ""),
-				  WORDS("--here", r->stream.header.block_size > 512 ?
-					"--block-size" : NULL,
+				  WORDS("--here", "--block-size",
 					number_word(r->stream.header.block_size)));
 	return run_dstctl(command);
 }

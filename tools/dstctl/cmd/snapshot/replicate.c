@@ -23,6 +23,7 @@
  * @is_order:	a person waits for it
  * @done:	has each copy that was made, so that a disk which spoils it can't cause a loop
  * @lacks_base:	no base can be taken
+ * @skipped:	the names of the snapshots that their source can't read. @done has them, too
  */
 struct keeper {
 	struct snapshot_job base;
@@ -30,6 +31,7 @@ struct keeper {
 	bool is_order;
 	json_t *done;
 	bool lacks_base;
+	json_t *skipped;
 };
 
 /**
@@ -55,6 +57,11 @@ struct errand {
 static const char *name_of(const json_t *lv)
 {
 	return json_text(lv, "name");
+}
+
+static const char *errand_key(const json_t *snapshot, const struct machine *to)
+{
+	return textf("%s %s", name_of(snapshot), to->pool);
 }
 
 static const json_t *replica_of(const struct errand *e)
@@ -198,7 +205,7 @@ static int adopt(struct keeper *k, const struct errand *e)
 	json_array_extend(command, tags);
 	if (tag_holders(&e->vol->cluster, e->lv, e->to, tags) || run_on(e, e->to, command))
 		return EXIT_REFUSED;
-	json_object_set(k->done, textf("%s %s", name_of(e->lv), e->to->pool), json_true());
+	json_object_set(k->done, errand_key(e->lv, e->to), json_true());
 	log_move(e->vol->volume ?: kept(json_pack("{s:s, s:s}", "name", e->vol->name, "uuid",
 						  e->vol->uuid)), NULL, "done", text);
 	if (!e->vol->ctx->json)
@@ -233,6 +240,16 @@ static json_t *expect_words(const struct errand *e, const char *key, const char 
 	return with_tags(command, e->lv, "damaged");
 }
 
+/* A snapshot that can't be read must not hold up the older ones. Returns true if it is skipped. */
+static bool skip_unreadable(struct keeper *k, const struct errand *e)
+{
+	if (!strstr(json_text(e->from->reply, "errors"), "\"EBADMSG\""))
+		return false;
+	json_object_set(k->done, errand_key(e->lv, e->to), json_true());
+	json_array_extend(k->skipped, WORDS(json_text(e->lv, "snapshot")));
+	return true;
+}
+
 /* Writes the next part of the replica, and makes it a snapshot after the last one. */
 static int fill(struct keeper *k, const struct errand *e)
 {
@@ -256,7 +273,7 @@ static int fill(struct keeper *k, const struct errand *e)
 			"--damaged", json_text(offer, "damaged"),
 			strchr(base, '+') ? "--base" : NULL, base);
 	if (run_on(e, e->from, command))
-		return EXIT_REFUSED;
+		return !skip_unreadable(k, e);
 	result = e->from->result;
 	json_object_set((json_t *)e->lv, "damaged", json_object_get(result, "damaged"));
 	if (json_flag(result, "complete"))
@@ -284,7 +301,7 @@ static bool find_errand(struct keeper *k, struct errand *e)
 		view_snapshot(&view, &k->history, snapshot);
 		chore = next_fill(&view);
 		if (chore.to == NO_INDEX ||
-		    json_object_get(k->done, textf("%s %s", name_of(snapshot), all[chore.to].pool)))
+		    json_object_get(k->done, errand_key(snapshot, &all[chore.to])))
 			continue;
 		e->from = &all[chore.from];
 		e->to = &all[chore.to];
@@ -389,7 +406,7 @@ static int take_step(struct keeper *k, bool *changed)
  */
 int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, int64_t end)
 {
-	json_t *done = kept(json_object());
+	json_t *done = kept(json_object()), *skipped = kept(json_array());
 	size_t count = kept_count();
 	static struct keeper k;
 	bool changed = true;
@@ -399,6 +416,7 @@ int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, 
 	k.history = (struct history){ .vol = &k.base.vol, .homes = json_object_get(job, "homes") };
 	k.is_order = is_order;
 	k.done = done;
+	k.skipped = skipped;
 	k.lacks_base = false;
 	for (; !status && changed && now_ms() < end; kept_release(count)) {
 		pass_end = MIN(end, now_ms() + PASS_MS);
@@ -414,6 +432,10 @@ int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, 
 		}
 		cluster_close(&k.base.vol.cluster);
 	}
+	if (!status && word_at(skipped, 0))
+		return refuse("no copy of these snapshots can be read in full: %s. %s",
+			      join(skipped, ", "),
+			      "Save what you need from a clone, and delete them");
 	return status;
 }
 

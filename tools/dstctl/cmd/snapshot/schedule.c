@@ -49,23 +49,44 @@ static json_t *own_snapshots(struct pooled *vol)
 	return own;
 }
 
-/* Returns the snapshot that was sent last, or NULL. The next stream builds on it. */
-static const json_t *last_sent(struct pooled *vol)
+static const json_t *later_sent(const json_t *a, const json_t *b)
 {
-	const json_t *last = NULL, *lv;
+	return lvm_number(a, "sent") > lvm_number(b, "sent") ? a : b;
+}
+
+/*
+ * Returns the ids of what a receiver may still need: the snapshot and the base of the last stream,
+ * of the last complete difference, of the last complete stream, and of the first one after that.
+ */
+static json_t *pinned_by_streams(struct pooled *vol)
+{
+	const json_t *last = NULL, *difference = NULL, *complete = NULL, *cut = NULL, *lv;
+	json_t *sent = kept(json_array()), *ids = kept(json_array());
 	const struct machine *m;
 	size_t i;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		json_array_foreach(json_object_get(m->view, "snapshots"), i, lv)
-			if (json_is(lv, "uuid", vol->uuid) &&
-			    lvm_number(lv, "sent") > lvm_number(last, "sent"))
-				last = lv;
-	return last;
+			if (json_is(lv, "uuid", vol->uuid) && lvm_number(lv, "sent"))
+				json_array_append(sent, (json_t *)lv);
+	json_array_foreach(sent, i, lv) {
+		last = later_sent(lv, last);
+		if (json_is(lv, "sent_all", "yes"))
+			complete = later_sent(lv, complete);
+		if (json_is(lv, "sent_all", "yes") && !json_is(lv, "sent_from", "none"))
+			difference = later_sent(lv, difference);
+	}
+	json_array_foreach(sent, i, lv)
+		if (later_sent(lv, complete) != complete && (!cut || later_sent(cut, lv) == cut))
+			cut = lv;
+	json_array_foreach(sent, i, lv)
+		if (lv == last || lv == difference || lv == complete || lv == cut)
+			json_array_extend(ids, WORDS(json_text(lv, "id"),
+						     json_text(lv, "sent_from")));
+	return ids;
 }
 
-/* A stream may be cut after it was sent. Then its base is still needed. */
-static bool is_needed(struct pooled *vol, const json_t *snapshot, const json_t *sent)
+static bool is_needed(struct pooled *vol, const json_t *snapshot, const json_t *pinned)
 {
 	const struct machine *m;
 
@@ -73,14 +94,13 @@ static bool is_needed(struct pooled *vol, const json_t *snapshot, const json_t *
 		if (json_flag(snapshot_on(m, snapshot), "open") ||
 		    *json_text(snapshot_on(m, snapshot), "cloning"))
 			return true;
-	return json_is(sent, "id", json_text(snapshot, "id")) ||
-	       json_is(sent, "sent_from", json_text(snapshot, "id"));
+	return has_word(pinned, json_text(snapshot, "id"));
 }
 
 static int prune(struct pooled *vol, const struct retention *retention)
 {
 	json_t *own = own_snapshots(vol), *expired = kept(json_array());
-	const json_t *sent = last_sent(vol);
+	const json_t *pinned = pinned_by_streams(vol);
 	size_t nr = json_array_size(own), i;
 	int64_t *times = calloc(nr + 1, sizeof(*times));
 	bool *stays = calloc(nr + 1, sizeof(*stays));
@@ -90,7 +110,7 @@ static int prune(struct pooled *vol, const struct retention *retention)
 	if (times && stays)
 		choose_kept(retention, times, nr, stays);
 	for (i = 0; times && stays && i < nr; i++)
-		if (!stays[i] && !is_needed(vol, json_array_get(own, i), sent))
+		if (!stays[i] && !is_needed(vol, json_array_get(own, i), pinned))
 			json_array_append(expired, json_array_get(own, i));
 	free(times);
 	free(stays);

@@ -33,6 +33,7 @@
  * @pin:	its open device, which keeps other commands from removing it; or -1
  * @clone:	else the device of the clone
  * @clones:	the names of the temporary clones
+ * @here:	the name of this machine, which is the first one of its clones
  */
 struct sending {
 	const struct context *ctx;
@@ -46,6 +47,7 @@ struct sending {
 	int pin;
 	int clone;
 	json_t *clones;
+	const char *here;
 };
 
 static atomic_int is_stopped;
@@ -70,8 +72,8 @@ static int refuse_elsewhere(struct sending *s, const json_t *snapshot)
 			   join(holders_of(&s->cluster, snapshot), " or "));
 }
 
-/* A schedule keeps the snapshot with the latest tag "sent", and its base. */
-static void mark_sent(struct sending *s)
+/* A schedule keeps what the next stream may build on. See pinned_by_streams(). */
+static void mark_sent(struct sending *s, bool is_complete)
 {
 	struct machine *m;
 
@@ -80,8 +82,11 @@ static void mark_sent(struct sending *s)
 			machine_ask(m, WORDS("copy", "set", json_text(s->new, "name"),
 					     textf("--tag=sent=%jd", (intmax_t)time(NULL)),
 					     textf("--tag=sent_from=%s",
-						   s->old ? json_text(s->old, "id") : "none")));
+						   s->old ? json_text(s->old, "id") : "none"),
+					     textf("--tag=sent_all=%s", is_complete ? "yes" :
+						   "no")));
 	cluster_wait(&s->cluster);
+	cluster_close(&s->cluster);
 }
 
 static int find_snapshots(struct sending *s)
@@ -220,7 +225,28 @@ static json_t *holders_from_here(struct sending *s, const json_t *snapshot)
 	return names;
 }
 
-/* Returns its device, or -1 after an error. A killed command may have left that clone. */
+/* A command that was killed, or a reboot, leaves clones that nobody has locked. */
+static void delete_old_clones(const struct sending *s)
+{
+	const char *any = temporary_name(s->ctx->args[0], "send", ""), *name;
+	const json_t *copies = all_copies(), *copy;
+	size_t i;
+	int lock;
+
+	json_array_foreach(copies, i, copy) {
+		name = json_text(copy, "volume");
+		if (!is_temporary_clone(copy) || strncmp(name, any, strlen(any) - 8) ||
+		    strcmp(word_at(split(json_text(copy, "machines"), "+"), 0) ?: "", s->here))
+			continue;
+		lock = lock_file(name, false);
+		if (lock < 0)
+			continue;
+		run_dstctl(WORDS("volume", "delete", name));
+		close(lock);
+	}
+}
+
+/* Returns its device, or -1 after an error. */
 static int open_clone(struct sending *s, const json_t *snapshot, const json_t *holders)
 {
 	const char *name = temporary_name(s->ctx->args[0], "send", json_text(snapshot, "name"));
@@ -230,23 +256,22 @@ static int open_clone(struct sending *s, const json_t *snapshot, const json_t *h
 			    json_text(snapshot, "snapshot"));
 		return -1;
 	}
-	if ((status_here(s->ctx, name) && run_dstctl(WORDS("volume", "delete", name))) ||
-	    run_dstctl(WORDS("volume", "clone",
+	if (run_dstctl(WORDS("volume", "clone",
 			     textf("%s@%s", s->ctx->args[0], json_text(snapshot, "id")), name,
-			     "--on", join(holders, ","))))
+			     "--on", join(holders, ","), "--only-read")))
 		return -1;
 	json_array_extend(s->clones, WORDS(name));
 	return open_volume_here(s->ctx, name, O_RDONLY | O_DIRECT);
 }
 
-/* What lies beyond the end of a clone counts as zeroes. @fd may be -1 for only zeroes. */
+/* What lies beyond the end of a clone counts as zeroes. */
 static int read_clone(const struct sending *s, int fd, char *into, uint64_t offset, size_t len)
 {
-	ssize_t got = fd < 0 ? 0 : pread(fd, into, len, (off_t)offset);
+	ssize_t got = pread(fd, into, len, (off_t)offset);
 
 	if (is_stopped)
 		return refuse("the command was interrupted");
-	if (got < 0 || ((size_t)got < len && fd >= 0 &&
+	if (got < 0 || ((size_t)got < len &&
 			(off_t)(offset + (uint64_t)got) < lseek(fd, 0, SEEK_END)))
 		return refuse_with(EIO, "can't read %s near byte %ju. See 'dstctl status'",
 				   s->meter.name, (uintmax_t)offset);
@@ -256,10 +281,12 @@ static int read_clone(const struct sending *s, int fd, char *into, uint64_t offs
 
 static int compare_clones(struct sending *s, int base)
 {
+	struct meter meter = { .name = textf("comparing %s", s->meter.name) };
 	uint64_t size = s->stream.header.size, offset;
 	size_t len, i, unit;
 
 	for (offset = s->stream.position; offset < size; offset += len) {
+		show_progress(s->ctx, &meter, offset, size);
 		len = (size_t)MIN(size - offset, sizeof(data));
 		if (read_clone(s, s->clone, data, offset, len) ||
 		    read_clone(s, base, other, offset, len))
@@ -276,18 +303,20 @@ static int compare_clones(struct sending *s, int base)
 
 static int open_parts(struct sending *s, const json_t *holders, const json_t *base_holders)
 {
-	int base = -1, status;
+	int base, status;
 
+	delete_old_clones(s);
 	s->clone = open_clone(s, s->new, holders);
 	if (s->clone < 0)
 		return EXIT_REFUSED;
 	status = begin_stream(s, (uint32_t)json_number(status_here(s->ctx, word_at(s->clones, 0)),
 						       "block_size"));
-	if (!status && s->old) {
-		base = open_clone(s, s->old, base_holders);
-		status = base < 0;
+	if (status || !s->old) {
+		ranges_add(&s->ranges, 0, s->stream.header.size >> 9, false);
+		return status;
 	}
-	status = status ?: compare_clones(s, base);
+	base = open_clone(s, s->old, base_holders);
+	status = base < 0 || compare_clones(s, base);
 	close(base);
 	return status;
 }
@@ -324,7 +353,7 @@ static int put_record(struct sending *s, enum stream_type type, uint64_t offset,
 		return 0;
 	stream_encode_record(&s->stream, &record, bytes, head);
 	stream_advance(&s->stream, &record);
-	show_progress(s->ctx, &s->meter, &s->stream);
+	show_progress(s->ctx, &s->meter, s->stream.bytes, s->stream.header.max_bytes);
 	return write_all((struct iovec []){
 		{ head, sizeof(head) }, { bytes, (size_t)stream_data_bytes(&record) },
 	}, 2);
@@ -423,10 +452,10 @@ int snapshot_send(struct context *ctx)
 		return usage_error(ctx, "a terminal can't take the stream. Add '> FILE' or a pipe");
 	if (find_snapshots(&s))
 		return EXIT_REFUSED;
-	mark_sent(&s);
+	s.here = s.cluster.all->name;
 	holders = holders_from_here(&s, s.new);
 	base_holders = holders_from_here(&s, s.old);
-	cluster_close(&s.cluster);
+	mark_sent(&s, false);
 	signal(SIGPIPE, SIG_IGN);
 	sigaction(SIGINT, &action, NULL);
 	sigaction(SIGTERM, &action, NULL);
@@ -442,6 +471,9 @@ int snapshot_send(struct context *ctx)
 	close(s.clone);
 	for (i = 0; word_at(s.clones, i); i++)
 		run_dstctl(WORDS("volume", "delete", word_at(s.clones, i)));
+	s.cluster.absent = ABSENT_ANY;
+	if (!status && !reach_snapshots(&s.cluster, ctx->args[0], NULL))
+		mark_sent(&s, true);
 	free(s.ranges.all);
 	free(damage.all);
 	return status;

@@ -216,13 +216,26 @@ static int by_volume_and_age(const void *a, const void *b)
 	       is_older_snapshot(y, x) - is_older_snapshot(x, y);
 }
 
+/* Each snapshot reads all LVs of the pool again. This frees them, except for those in use. */
+static void free_listings(struct scrub *s, const char *path, struct reading readings[2], size_t count)
+{
+	json_t *lvs[] = {
+		json_incref((json_t *)readings[0].lv), json_incref((json_t *)readings[1].lv),
+	};
+
+	kept_release(count);
+	kept(lvs[0]);
+	kept(lvs[1]);
+	s->pool = (struct pool){ .path = path };
+}
+
 /* An automatic snapshot is not from a quiesce, so its sums may be older than its data. */
 static int scrub_pool(struct scrub *s)
 {
 	const json_t **all = calloc(json_array_size(s->pool.snapshots) + 1, sizeof(*all)), *lv;
 	static struct reading readings[2];
-	const char *volume = s->ctx->args[0];
-	size_t nr = 0, i;
+	const char *volume = s->ctx->args[0], *path = s->pool.path;
+	size_t nr = 0, count = kept_count(), i;
 	int status = 0;
 
 	if (!all)
@@ -232,7 +245,7 @@ static int scrub_pool(struct scrub *s)
 		    !may_have_holes(lv) && (!volume || json_is(lv, "volume", volume)))
 			all[nr++] = lv;
 	qsort(all, nr, sizeof(*all), by_volume_and_age);
-	for (i = 0; i < nr; i++) {
+	for (i = 0; i < nr; i++, free_listings(s, path, readings, count)) {
 		status |= scrub_one(s, all[i], &readings[i % 2], &readings[!(i % 2)]);
 		if (json_is(all[i + 1], "uuid", json_text(all[i], "uuid")) || pool_lock())
 			continue;

@@ -99,7 +99,7 @@ int open_volume_here(const struct context *ctx, const char *volume, int flags)
 }
 
 /* This goes to stderr, because stdout may be the stream. */
-void show_progress(const struct context *ctx, struct meter *meter, const struct stream *stream)
+void show_progress(const struct context *ctx, struct meter *meter, uint64_t done, uint64_t total)
 {
 	bool live = isatty(STDERR_FILENO);
 	int64_t now = now_ms();
@@ -109,8 +109,7 @@ void show_progress(const struct context *ctx, struct meter *meter, const struct 
 	meter->print_ms = meter->print_ms ?: now + (live ? 1000 : LOG_MS);
 	if (now < meter->print_ms || ctx->json)
 		return;
-	progress_text(stream->bytes, stream->header.max_bytes,
-		      stream->bytes / (uint64_t)(now - meter->start_ms) * 1000, text);
+	progress_text(done, total, done / (uint64_t)(now - meter->start_ms) * 1000, text);
 	fprintf(stderr, live ? "\033[K%s: %s\r" : "%s: %s\n", meter->name, text);
 	meter->print_ms = now + (live ? 1000 : LOG_MS);
 }

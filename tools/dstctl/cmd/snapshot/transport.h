@@ -33,7 +33,7 @@ const char *temporary_name(const char *volume, const char *kind, const char *uni
 int run_dstctl(json_t *words);
 const json_t *status_here(const struct context *ctx, const char *volume);
 int open_volume_here(const struct context *ctx, const char *volume, int flags);
-void show_progress(const struct context *ctx, struct meter *meter, const struct stream *stream);
+void show_progress(const struct context *ctx, struct meter *meter, uint64_t done, uint64_t total);
 
 /**
  * struct reception - a stream that is being received
@@ -59,6 +59,7 @@ int provide_staging(struct reception *r);
 int end_reception(struct reception *r);
 
 /* receive_data.c */
+int check_not_interrupted(void);
 int read_header(struct reception *r);
 int stage_records(struct reception *r);
 int apply_records(struct reception *r, int target);

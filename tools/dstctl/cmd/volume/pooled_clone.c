@@ -197,7 +197,8 @@ static int check_space(struct cloning *c, size_t i)
 	pool = json_find(json_object_get(m->view, "pools"), "name",
 			 json_text(c->sources[i], "in_pool"));
 	return check_fits(&c->vol, m, 0) ||
-	       check_promise(pool ?: json_object_get(m->view, "pool"), m->name, disk_size(c, i));
+	       (!option(c->vol.ctx, "only-read") &&
+		check_promise(pool ?: json_object_get(m->view, "pool"), m->name, disk_size(c, i)));
 }
 
 /* Also refuses to repeat a clone that was completed, because it may have other data by now. */
@@ -249,7 +250,9 @@ static int make_copies(struct cloning *c, bool here)
 			command = WORDS("copy", "clone", json_text(c->snapshot, "name"), vol->name,
 					"--uuid", vol->uuid, "--nodes", join(c->nodes, ","),
 					textf("--tag=key=%s", vol->key),
-					textf("--tag=machines=%s", join(c->names, "+")));
+					textf("--tag=machines=%s", join(c->names, "+")),
+					option(vol->ctx, "only-read") ? "--tag=temporary=yes" :
+					NULL);
 		else
 			command = create_words(vol, disk_size(c, i), i >= c->nr_data, c->names);
 		json_array_extend(command, WORDS(textf("--tag=clone=%s", request_of(c)),
