@@ -168,7 +168,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 		if ((hour == 1)); then
 			on a snapshot send v scheduled-20270301-0110 | on b snapshot receive copy
 		else
-			on a snapshot send v scheduled-20270301-0{1,$hour}10 | head -c 2M | not on b snapshot receive copy
+			on a snapshot send v scheduled-20270301-0{1,"$hour"}10 | head -c 2M | not on b snapshot receive copy
 		fi
 	done
 	equal kept "$(on a snapshot list v --json | jq -r '.[].snapshot[-3:]' | xargs)" "110 210 410 510"
