@@ -226,7 +226,7 @@ class Cluster:
     def moves_have_events(self, before: dict[Volume, dict[Machine, str]]) -> None:
         """No machine that works may have rebooted since."""
         events = []
-        for machine in self.working():
+        for machine in filter(lambda m: m.plugged, machines):
             with machine.inside():
                 events += Path(EVENTS).read_text().splitlines() if os.path.exists(EVENTS) else []
         for volume, roles in before.items():

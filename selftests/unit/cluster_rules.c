@@ -3,13 +3,11 @@
  * Checks the rules of tools/dstctl/rules on random clusters. "selftests/lint units" runs this.
  * usage: cluster_rules [SEED]    with a seed, only that cluster
  */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "property.h"
 #include "rules/rules.h"
 
-#define MUST(claim)	must(claim, #claim, __LINE__)
 #define SEEDS		3000
 #define GIB		((uint64_t)1024 * 1024 * 1024)
 #define DELAY_MS	600000
@@ -17,24 +15,10 @@
 
 static struct cluster_view view;
 static struct volume_view volumes[MAX_VOLUMES];
-static unsigned int seed;
 static const char *class;	/* of the volumes in this cluster */
 /* How often the interesting cases came up. A generator that never reaches them tests nothing. */
 static unsigned int placed, refused, healed, waits[WAIT_LAST_COPY + 1], steps[STEP_FORGET + 1];
 static unsigned int orders[STEP_FORGET + 1], places;
-
-static void must(bool holds, const char *claim, int line)
-{
-	if (holds)
-		return;
-	printf("seed %u, line %d: not true: %s\n", seed, line, claim);
-	exit(1);
-}
-
-static int below(int limit)
-{
-	return (int)(random() % limit);
-}
 
 static bool one_in(int n)
 {

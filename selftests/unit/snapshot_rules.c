@@ -4,32 +4,16 @@
  * "selftests/lint units" runs this.
  * usage: snapshot_rules [SEED]    with a seed, only that input
  */
-#include <stdio.h>
-#include <stdlib.h>
-
+#include "property.h"
 #include "rules/retention.h"
 #include "rules/snapshots.h"
 
-#define MUST(claim)	must(claim, #claim, __LINE__)
 #define SEEDS		20000
 #define HOUR		3600
 #define MAX_TIMES	400
 
 static struct snapshot_view view;
-static unsigned int seed, fills, drops, deletions;
-
-static void must(bool holds, const char *claim, int line)
-{
-	if (holds)
-		return;
-	printf("seed %u, line %d: not true: %s\n", seed, line, claim);
-	exit(1);
-}
-
-static int below(int limit)
-{
-	return (int)(random() % limit);
-}
+static unsigned int fills, drops, deletions;
 
 static bool is_usable(const struct holder_view *h)
 {
