@@ -21,9 +21,9 @@ send_all() {
 	for n in $(seq "$2"); do
 		inside 3 python3 -SEc 'import os, socket, sys
 os.dup2(socket.create_server(("", 9000)).accept()[0].detach(), 0)
-os.execvp("dstctl", sys.argv[1:])' dstctl snapshot receive "$1" &
+os.execvp("dstctl", sys.argv[1:])' dstctl snapshot receive "$1" --json &
 		until inside 3 ss -Hltn sport 9000 | grep -q .; do sleep 0.01; done
-		inside 1 bash -c 'dstctl snapshot send "$@" > /dev/tcp/192.0.2.3/9000' - "$1" "${base[@]}" "s$n"
+		inside 1 bash -c 'dstctl snapshot send "$@" --json > /dev/tcp/192.0.2.3/9000' - "$1" "${base[@]}" "s$n"
 		wait $!
 		base=("s$n")
 	done

@@ -463,6 +463,8 @@ int snapshot_send(struct context *ctx)
 	status = has_parts(s.new) || has_parts(s.old) ? open_parts(&s, holders, base_holders) :
 							open_whole(&s);
 	status = status ?: put_stream(&s, &damage);
+	if (s.meter.start_ms && isatty(STDERR_FILENO) && !ctx->json)
+		fputs("\033[K", stderr);
 	/* The receiver may be on this machine, and need not wait for the rest. */
 	if (!freopen("/dev/null", "w", stdout))
 		status = status ?: EXIT_REFUSED;
