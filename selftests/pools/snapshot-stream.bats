@@ -46,6 +46,9 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	for n in 1 3; do cmp "$(on b snapshot open copy s$n)" "$BATS_TEST_TMPDIR/s$n"; done
 	equal volumes "$(volumes)" copy
 	all_well b
+	for n in 1 3; do on b snapshot close copy s$n; done
+	inside b sh -c "dstctl snapshot list copy --json | jq -r '.[:-2][].id' | xargs -rn1 dstctl snapshot delete copy"
+	equal left "$(on b snapshot list copy --json | jq -r '.[].snapshot' | xargs)" "s4 s5"
 }
 
 @test "a stream that is cut goes on from its token, and a bad one changes nothing" {
@@ -173,4 +176,39 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	done
 	equal kept "$(on a snapshot list v --json | jq -r '.[].snapshot[-3:]' | xargs)" "110 210 410 510"
 	on a snapshot send v scheduled-20270301-0{1,2}10 --resume "$(on b snapshot receive copy --token)" | on b snapshot receive copy
+}
+
+@test "data beyond 32 bits of bytes and of sectors is sent, scrubbed, and follows its volume" {
+	local places=(0 4095M 5G 2047G 2500G $((3 * 2 ** 40 - 2 ** 20))) at name
+	# samples DEVICE: prints a sum of what it has at each place, and behind that
+	samples() {
+		for at in "${places[@]}"; do dd if="$1" bs=1M count=2 skip="$(numfmt --from=iec "$at")"B iflag=direct status=none | cksum; done
+	}
+	bytes=4T pools a b c
+	on a volume create v --size 3T --on a
+	for name in one two; do
+		for at in "${places[@]}"; do write_at "$at" 128K; done
+		places+=(4G 2T)
+		on a snapshot create v $name
+		samples "$(device a)" > "$BATS_TEST_TMPDIR/$name"
+		if [ $name = one ]; then on a snapshot send v one; else on a snapshot send v one two; fi | on b snapshot receive copy
+		samples "$(device_of b copy)" | diff - "$BATS_TEST_TMPDIR/$name"
+	done
+	for at in "${places[@]}"; do write_at "$at" 64K; done
+	on a node add v --on c
+	samples "$(on c snapshot open v two)" | diff - "$BATS_TEST_TMPDIR/two"
+	on c snapshot close v two
+	on c snapshot scrub --json | jq -e 'length == 2 and all(.read >= 6 * 131072 and (.damaged | not))'
+}
+
+@test "input after the end of a stream is an error" {
+	pools a b
+	on a volume create v --size 8M --on a
+	keep one
+	write_at 0 64K
+	keep two
+	{ on a snapshot send v one; on a snapshot send v one two; } > "$stream"
+	run -1 on b snapshot receive copy < "$stream"
+	[[ $output == *"the rest was not used"* ]]
+	arrived one
 }

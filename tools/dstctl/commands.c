@@ -728,7 +728,7 @@ const struct command all_commands[] = {
 	  "write a snapshot to standard output, or what differs from an old to a new one",
 	  snapshot_send_options, snapshot_send },
 	{ "snapshot", "receive", "VOL [NEW]", 1, 2,
-	  "make or update a volume from such a stream on standard input, and take that snapshot",
+	  "make or update a volume from such a stream on standard input. NEW renames its snapshot",
 	  snapshot_receive_options, snapshot_receive },
 	{ "snapshot", "open", "VOL SNAP", 2, 2,
 	  "give a snapshot a read-only device on this machine, and print its path",

@@ -42,7 +42,7 @@ void ranges_tidy(struct ranges *ranges, uint64_t unit)
 		qsort(all, nr, sizeof(*all), by_start);
 	for (ranges->nr = 0, i = 0; i < nr; i++) {
 		start = all[i].start / unit * unit;
-		end = roundup(all[i].end, unit);
+		end = round_up(all[i].end, unit);
 		if (last && start <= last->end) {
 			last->end = MAX(last->end, end);
 		} else if (start < end) {

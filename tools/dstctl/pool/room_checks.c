@@ -177,7 +177,7 @@ int provide_room(const struct pool *pool, const json_t *json, uint64_t bytes)
 
 	/* As in add_account(), a hundredth stays free. Growing by more makes growth rare. */
 	if (pool->unallocated && demand + demand / 99 > data) {
-		data = MIN(roundup(demand + demand / 32, MIB), data + pool->unallocated);
+		data = MIN(round_up(demand + demand / 32, MIB), data + pool->unallocated);
 		metadata = MAX(metadata, metadata_for(data, json_number(json, "chunk_size")));
 	}
 	if (metadata > limit || 100 * metadata_demand(json, bytes) >= GROW_PERCENT * metadata)

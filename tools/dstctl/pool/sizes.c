@@ -16,8 +16,8 @@ uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size
 		.data_offset = (u32)(data_offset >> 9), .shift = (u8)__builtin_ctzll(unit >> 9),
 	};
 
-	size = roundup(size, unit);
-	spare = roundup(dstb_geometry_sums_sectors(&geo, size >> 9) << 9, MIB);
+	size = round_up(size, unit);
+	spare = round_up(dstb_geometry_sums_sectors(&geo, size >> 9) << 9, MIB);
 	size += data_offset + (DST_DISK_TAIL_SECTORS << 9);
 	/* A large volume leaves a thousandth of a disk unused: see dstb_node_safe_capacity(). */
 	if (geo.data_offset != DST_DISK_META_SECTORS)

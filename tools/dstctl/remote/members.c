@@ -242,6 +242,9 @@ int check_volume_name(const char *volume)
 	if (dstb_name_is_of_partition(volume))
 		return refuse("volume name '%s' ends like that of a partition. Choose another one",
 			      volume);
+	if (strpbrk(volume, "@,"))
+		return refuse("'%s' is not a name for a volume. Give one volume%s", volume,
+			      strchr(volume, '@') ? ", and a snapshot as a word of its own" : "");
 	if (strchr("-._", *volume) || !dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
 		return refuse("'%s' is not a name for a volume. Use up to %d %s", volume,
 			      DST_VOLUME_NAME_MAX,

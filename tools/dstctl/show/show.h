@@ -182,6 +182,7 @@ void print_trial(const json_t *report);
 
 /* units.c */
 uint64_t sub_sat(uint64_t total, uint64_t left);
+uint64_t round_up(uint64_t number, uint64_t unit);
 const char *shell_quote(const char *word);
 const char *size_text(uint64_t bytes, char buf[static 32]);
 uint64_t size_as_meant(const char *typed, uint64_t size, uint64_t current);

@@ -129,6 +129,12 @@ uint64_t sub_sat(uint64_t total, uint64_t left)
 	return left < total ? total - left : 0;
 }
 
+/* glibc's roundup() loses the upper 32 bits if @unit is a constant of the type unsigned int. */
+uint64_t round_up(uint64_t number, uint64_t unit)
+{
+	return (number + unit - 1) / unit * unit;
+}
+
 /* Returns "'" if a word has characters that are special for the shell, else "". */
 const char *shell_quote(const char *word)
 {

@@ -107,6 +107,19 @@ static int check_closed(const struct reception *r)
 	return check_rollback_unused(&base);
 }
 
+static const char *last_received_text(void)
+{
+	const json_t *all = all_snapshots(&taken.vol.cluster), *lv;
+	const char *text = "It has not received any";
+	size_t i;
+
+	json_array_foreach(all, i, lv)
+		if (json_is(lv, "uuid", taken.vol.uuid) && *json_text(lv, STREAM_TAG))
+			text = textf("The last one that it has received is %s, with the ID %08x there",
+				     json_text(lv, "snapshot"), parse_identity(identity_of(lv)).id);
+	return text;
+}
+
 static int open_with_base(const struct reception *r)
 {
 	const char *name = r->ctx->args[0];
@@ -122,8 +135,8 @@ static int open_with_base(const struct reception *r)
 	if (base.snapshot)
 		return 0;
 	return refuse_with(ENOENT,
-			   "volume %s lacks the snapshot that the stream builds on, with the ID %08x at its source. Receive the streams in order, or send the difference from a snapshot that both sides have",
-			   name, r->stream.header.base.id);
+			   "volume %s lacks the snapshot that the stream builds on, with the ID %08x at its source. %s. Receive the streams in order, or send the difference from a snapshot that both sides have",
+			   name, r->stream.header.base.id, last_received_text());
 }
 
 /* Chunks that the volume does not share with its base may still be equal, as after a resync. */
@@ -190,7 +203,8 @@ static int check_difference(const struct reception *r)
 	if (header->size % json_number(taken.vol.volume, "block_size"))
 		return refuse("volume %s has larger blocks than its source", r->ctx->args[0]);
 	if (json_array_size(snapshots_called(&taken.vol.cluster, r->name, "ready")))
-		return refuse_with(EEXIST, "another snapshot %s@%s exists. Give a name after %s",
+		return refuse_with(EEXIST,
+				   "another snapshot %s@%s exists. 'dstctl snapshot receive %s NAME' gives the new one another name",
 				   r->ctx->args[0], r->name, r->ctx->args[0]);
 	if (check_closed(r) || become_primary(r) || open_with_base(r))
 		return EXIT_REFUSED;
@@ -304,7 +318,7 @@ static int refuse_unfinished(const struct reception *r)
 				   name, reception_token(r), name,
 				   (uint32_t)json_number(r->state, "mark"));
 	return refuse_with(EAGAIN,
-			   "volume %s is as it was. To go on, repeat 'snapshot send' with --resume %s. 'dstctl snapshot receive %s --abort' frees the room of what has come",
+			   "volume %s is as it was. To go on, repeat 'snapshot send' with --resume %s, or give an intact copy of the whole stream. 'dstctl snapshot receive %s --abort' frees the room of what has come",
 			   name, reception_token(r), name);
 }
 
@@ -354,7 +368,7 @@ static int receive(struct reception *r)
 	if (stage_records(r) || (header->has_base ? write_difference(r) : give_name(r)))
 		return refuse_unfinished(r);
 	close_volume();
-	return end_reception(r) || report(r);
+	return end_reception(r) || report(r) || check_no_more_input();
 }
 
 static int print_token(const struct reception *r)
@@ -397,6 +411,9 @@ int snapshot_receive(struct context *ctx)
 	if ((option(ctx, "token") || option(ctx, "abort")) &&
 	    (ctx->nargs > 1 || ctx->nopts - ctx->json > 1))
 		return usage_error(ctx, "give --token or --abort with only the volume");
+	if (ctx->nargs > 1 && strchr(ctx->args[1], '/'))
+		return usage_error(ctx, "'%s' is no name for a snapshot. To read a file, put '<' before it",
+				   ctx->args[1]);
 	if (check_volume_name(ctx->args[0]) || load_reception(&r))
 		return EXIT_REFUSED;
 	return option(ctx, "token") ? print_token(&r) :

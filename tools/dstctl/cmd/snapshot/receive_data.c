@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -52,6 +53,17 @@ int read_header(struct reception *r)
 	why = read_all(STDIN_FILENO, buffer, STREAM_HEADER_BYTES) ?:
 	      stream_decode_header(&r->stream, buffer);
 	return why ? refuse_with(EBADMSG, "can't use the stream: %s. Nothing was changed", why) : 0;
+}
+
+/* This does not wait: the other end of a pipe may stay open. */
+int check_no_more_input(void)
+{
+	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
+
+	if (poll(&input, 1, 0) <= 0 || read(STDIN_FILENO, buffer, 1) <= 0)
+		return 0;
+	return refuse_with(EBADMSG, "the input goes on after that stream, and the rest was not used. %s",
+			   "Receive each stream with a command of its own");
 }
 
 /* Reads the next record into the buffer, and checks it. */

@@ -187,7 +187,7 @@ static void close_whole(struct sending *s, struct ranges *damage)
 static int read_whole(struct sending *s, uint64_t offset, size_t *len, struct ranges *damage)
 {
 	uint64_t end = (offset + *len) >> 9, at = image_locate(&s->slots.image, offset >> 9, &end);
-	size_t padded = roundup((end << 9) - offset, DSTB_SUM_BYTES), i;
+	size_t padded = round_up((end << 9) - offset, DSTB_SUM_BYTES), i;
 	bool bad[STREAM_MAX_DATA / DSTB_SUM_BYTES], readable;
 
 	if (at == IMAGE_NOWHERE || ((end << 9) % STREAM_UNIT && end << 9 != s->stream.header.size))
@@ -330,9 +330,9 @@ static int write_all(struct iovec *parts, int nr)
 	while (nr) {
 		len = is_stopped ? -1 : writev(STDOUT_FILENO, parts, nr);
 		if (len < 0)
-			return refuse("the stream was not sent in full: %s. %s",
+			return refuse("the stream was not sent in full: %s%s",
 				      is_stopped ? strsignal(is_stopped) : strerror(errno),
-				      "The receiver tells how to go on");
+				      errno == EPIPE ? ". See the message of the receiver" : "");
 		for (; nr && (size_t)len >= parts->iov_len; parts++, nr--)
 			len -= (ssize_t)parts->iov_len;
 		if (nr) {
@@ -382,7 +382,7 @@ static bool clip(const struct sending *s, const struct range *range, uint64_t af
 		 uint64_t *start, uint64_t *end)
 {
 	*start = MAX((range->start << 9) / STREAM_UNIT * STREAM_UNIT, after);
-	*end = MIN(roundup(range->end << 9, STREAM_UNIT), s->stream.header.size);
+	*end = MIN(round_up(range->end << 9, STREAM_UNIT), s->stream.header.size);
 	return *start < *end;
 }
 

@@ -60,6 +60,7 @@ int end_reception(struct reception *r);
 
 /* receive_data.c */
 int check_not_interrupted(void);
+int check_no_more_input(void);
 int read_header(struct reception *r);
 int stage_records(struct reception *r);
 int apply_records(struct reception *r, int target);
