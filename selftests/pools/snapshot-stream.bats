@@ -8,6 +8,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/machines
 load ../lib/pools
+load ../lib/lvm-conf
 export BATS_TEST_TIMEOUT=1800
 
 setup() {
@@ -184,6 +185,8 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	samples() {
 		for at in "${places[@]}"; do dd if="$1" bs=1M count=2 skip="$(numfmt --from=iec "$at")"B iflag=direct status=none | cksum; done
 	}
+	# The disks are in memory, and LVM would fill their metadata with zeroes.
+	lvm_conf 'allocation { zero_metadata = 0 }'
 	bytes=4T pools a b c
 	on a volume create v --size 3T --on a
 	for name in one two; do
