@@ -141,7 +141,8 @@ load ../lib/pools
 	{
 		jq -Rc '{run: (split("|")[1] / " ")}' "$tmp/steps"
 		printf '%s\n' '{"run": ["volume", "resize", "v", null, "--local"]}' '{"lock": "v/../../escaped"}'
-	} | inside a ssh b touch "$tmp/escaped" | jq -c 'select(has("status"))' > "$tmp/replies"
+	} | inside a ssh b "touch $tmp/escaped; dstctl pool serve" | jq -c 'select(has("status"))' > "$tmp/replies"
+	not inside a ssh b touch "$tmp/escaped"
 	printf '%s\n' 'not a command|null' 'Invalid argument|lock' >> "$tmp/steps"
 	while IFS='|' read -r why step reply; do
 		[[ $reply == '{"status":1,'*"$why"* ]] || { echo "$step: $reply"; return 1; }
