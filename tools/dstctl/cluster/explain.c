@@ -31,9 +31,10 @@ const char *lack_text(const struct cluster_view *view, const struct wish *wish, 
 	case LACK_TAKEN:
 		if (wish->marks[machine] & (MARK_COPY | MARK_WITNESS))
 			return "has another node of the volume";
-		return m->has_dead_pool ?
-		       "has the volume in a pool that has failed ('dstctl pool remove' there gives that up)" :
-		       "has a node or a former copy of the volume";
+		if (m->nr_dead)
+			return textf("has the volume in a pool that has failed (%s)",
+				     "'dstctl pool remove' there gives that up");
+		return "has a node or a former copy of the volume";
 	case LACK_CLASS:
 		return textf("has no working pool of %s", class_text(wish->class ?: ""));
 	case LACK_ROOM:

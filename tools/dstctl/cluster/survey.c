@@ -50,7 +50,7 @@ void view_pools(struct machine_view *view, const struct machine *machine)
 	if (machine->away || (machine->result && !json_array_size(pools)))
 		return;
 	json_array_foreach(pools, i, item) {
-		view->has_dead_pool |= !!*json_text(item, "error");
+		view->nr_dead += !!*json_text(item, "error");
 		if (health_of(item) == DOWN || json_flag(item, "filling") ||
 		    json_flag(item, "lacks_address") || view->nr_pools == MAX_POOL_VIEWS)
 			continue;

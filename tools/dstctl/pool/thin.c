@@ -73,11 +73,10 @@ static const char *target_status(const char *path)
 /* Releases the metadata snapshot. If a reader was killed, it takes room even after a boot. */
 void thin_release_metadata(const struct pool *pool)
 {
-	char held = 0;
+	char held;
 
 	/* The kernel would log an error if there is none. */
-	sscanf(target_status(pool_device(pool)), "%*s %*s %*s %c", &held);
-	if (held != '-')
+	if (sscanf(target_status(pool_device(pool)), "%*s %*s %*s %c", &held) != 1 || held != '-')
 		try_program(message(pool, "release_metadata_snap"));
 }
 

@@ -229,8 +229,10 @@ static bool is_still_due(const struct cluster_view *view, const struct volume_vi
 		return false;
 	if (old->condition != (move->cause == CAUSE_LOST ? NODE_LOST : NODE_WORKS))
 		return false;
-	if (move->cause != CAUSE_LOST && (has_all_copies(volume) == (move->cause == CAUSE_PLACE) ||
-					  moves_from_primary(volume, old)))
+	if (move->cause == CAUSE_PLACE && has_all_copies(volume))
+		return false;
+	if (move->cause != CAUSE_LOST && move->cause != CAUSE_PLACE &&
+	    (!has_all_copies(volume) || moves_from_primary(volume, old)))
 		return false;
 	why = why_node_stays(view, volume, move->node, move->cause);
 	/* A new primary counts the delay anew. */

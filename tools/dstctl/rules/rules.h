@@ -42,7 +42,7 @@ struct pool_view {
  * @second_site: it has asynchronous copies, so it may be far away
  * @healed_away: it had nodes, and all of them were rebuilt elsewhere
  * @is_old:	it has DST 1.0, which lets each copy stand by
- * @has_dead_pool: it has a pool that can't be read
+ * @nr_dead:	how many of its pools can't be read
  * @nr_pools:	number of @pools
  * @pools:	those that work
  * @witnesses:	how many it has
@@ -59,7 +59,7 @@ struct machine_view {
 	bool second_site;
 	bool healed_away;
 	bool is_old;
-	bool has_dead_pool;
+	int nr_dead;
 	int nr_pools;
 	struct pool_view pools[MAX_POOL_VIEWS];
 	uint32_t witnesses;

@@ -167,6 +167,15 @@ static int run_pass(struct rebalance *r)
 	return 0;
 }
 
+static void say_why_none(const struct rebalance *r)
+{
+	puts("No move would make the cluster more even");
+	if (!r->has_fixed)
+		return;
+	puts("A primary that is open or has services stays, and so does its copy.");
+	puts("The other copies of a volume with services move only to machines that have them.");
+}
+
 int cluster_rebalance(struct context *ctx)
 {
 	json_t *copies = kept(json_array()), *primaries = kept(json_array());
@@ -187,9 +196,7 @@ int cluster_rebalance(struct context *ctx)
 		print_json(json_pack("{s:b, s:O, s:O}", "dry_run", dry_run, "copies", copies,
 				     "primaries", primaries));
 	else if (!json_array_size(copies) && !json_array_size(primaries))
-		printf("No move would make the cluster more even%s\n", r.has_fixed ?
-		       ". A primary that is open or has services stays, and so does its copy. The other copies of a volume with services move only to machines that have them" :
-		       "");
+		say_why_none(&r);
 	else if (dry_run)
 		puts("Nothing was changed. After these moves, the command may find further ones");
 	if (json_array_size(r.failed))

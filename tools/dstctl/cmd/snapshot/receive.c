@@ -115,7 +115,7 @@ static const char *last_received_text(void)
 
 	json_array_foreach(all, i, lv)
 		if (json_is(lv, "uuid", taken.vol.uuid) && *json_text(lv, STREAM_TAG))
-			text = textf("The last one that it has received is %s, with the ID %08x there",
+			text = textf("It has last received %s, with the ID %08x there",
 				     json_text(lv, "snapshot"), parse_identity(identity_of(lv)).id);
 	return text;
 }
@@ -412,7 +412,7 @@ int snapshot_receive(struct context *ctx)
 	    (ctx->nargs > 1 || ctx->nopts - ctx->json > 1))
 		return usage_error(ctx, "give --token or --abort with only the volume");
 	if (ctx->nargs > 1 && strchr(ctx->args[1], '/'))
-		return usage_error(ctx, "'%s' is no name for a snapshot. To read a file, put '<' before it",
+		return usage_error(ctx, "'%s' is no name. To read a file, put '<' before it",
 				   ctx->args[1]);
 	if (check_volume_name(ctx->args[0]) || load_reception(&r))
 		return EXIT_REFUSED;

@@ -62,7 +62,7 @@ int check_no_more_input(void)
 
 	if (poll(&input, 1, 0) <= 0 || read(STDIN_FILENO, buffer, 1) <= 0)
 		return 0;
-	return refuse_with(EBADMSG, "the input goes on after that stream, and the rest was not used. %s",
+	return refuse_with(EBADMSG, "more input follows the stream, and the rest was not used. %s",
 			   "Receive each stream with a command of its own");
 }
 

@@ -83,8 +83,8 @@ static void mark_sent(struct sending *s, bool is_complete)
 					     textf("--tag=sent=%jd", (intmax_t)time(NULL)),
 					     textf("--tag=sent_from=%s",
 						   s->old ? json_text(s->old, "id") : "none"),
-					     textf("--tag=sent_all=%s", is_complete ? "yes" :
-						   "no")));
+					     textf("--tag=sent_all=%s",
+						   is_complete ? "yes" : "no")));
 	cluster_wait(&s->cluster);
 	cluster_close(&s->cluster);
 }

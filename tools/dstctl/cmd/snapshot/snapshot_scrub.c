@@ -217,7 +217,8 @@ static int by_volume_and_age(const void *a, const void *b)
 }
 
 /* Each snapshot reads all LVs of the pool again. This frees them, except for those in use. */
-static void free_listings(struct scrub *s, const char *path, struct reading readings[2], size_t count)
+static void free_listings(struct scrub *s, const char *path, struct reading *readings,
+			  size_t count)
 {
 	json_t *lvs[] = {
 		json_incref((json_t *)readings[0].lv), json_incref((json_t *)readings[1].lv),
