@@ -107,7 +107,7 @@ class Cluster:
         if seed in SERVICES_RETURN:
             kinds = ["pair", "served"]
         if seed in TWO_DIE:
-            kinds = ["pair", "shared", "sites"]
+            kinds = ["pair", "pinned", "sites"]
         if seed in SITE_DIES and "sites" not in kinds:
             kinds[-1] = "sites"
         # The second site is known as such from its first asynchronous copy on.
@@ -234,12 +234,6 @@ class Cluster:
                 demand(any(volume.uuid in event and f"It is rebuilt on {machine}" in event for event in events),
                        f"no event tells why {volume} has a node on {machine}")
 
-    def is_near_outage(self) -> bool:
-        """One more absent machine would make healing wait. Without the second site, two of five are too many."""
-        return len(self.lost) == 2 or ("sites" in self.kinds.values() and any(
-            machine in volume.roles for machine in self.lost if machine != machines[-1] for volume in volumes
-            if self.kinds[volume] == "pinned"))
-
     def pick_victim(self) -> Machine:
         return self.dice.choice([m for volume in volumes for m in volume.roles if m in self.working()])
 
@@ -309,11 +303,12 @@ def default_delay(cluster: Cluster) -> None:
 
 
 def two_die(cluster: Cluster) -> None:
-    """They are two of the five machines of the first site, but the first one has been healed away."""
-    pair = next(each for each in volumes if cluster.kinds[each] == "pair")
-    for _ in range(2):
+    """They are two of the five machines of the first site. The first one keeps only a node that must not heal."""
+    by_kind = {kind: volume for volume, kind in cluster.kinds.items()}
+    for first in True, False:
         cluster.await_rest()
-        cluster.lost.append(cluster.dice.choice(list(pair.roles)))
+        victims = [m for m in by_kind["pair"].roles if not first or m in by_kind["pinned"].roles]
+        cluster.lost.append(cluster.dice.choice(victims))
         cut_power(cluster.lost[-1:], 100)
         cluster.pause(30)
 
@@ -407,7 +402,8 @@ def play(seed: int, rounds: int) -> None:
     say(f"seed {seed}: nobody repairs {', '.join(each.__name__ for each in faults)}")
     cluster.set_up(seed)
     for number, fault in enumerate(faults):
-        if cluster.is_near_outage():
+        # After a third loss, healing would rightly wait.
+        if len(cluster.lost) == 2:
             break
         dice.seed(f"{seed} {number}")
         say(f"---- round {number + 1}: {fault.__name__}")

@@ -215,3 +215,17 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	[[ $output == *"the rest was not used"* ]]
 	arrived one
 }
+
+@test "a new volume has the block size of its source, unless the command names another" {
+	pools a b
+	on a volume create v --size 8M --on a
+	write_at 0 64K
+	keep one
+	on a snapshot send v one > "$stream"
+	on b snapshot receive same < "$stream"
+	on b snapshot receive copy --block-size 4096 < "$stream"
+	equal sizes "$(blockdev --getss "$(device_of b same)" "$(device_of b copy)" | xargs)" "512 4096"
+	arrived one
+	run -2 on a volume clone v@one mine --only-read
+	[[ $output == *"only 'snapshot send'"* ]]
+}

@@ -465,7 +465,7 @@ static const struct option_def volume_clone_options[] = {
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
 	{ .name = "shared", .help = "with --failover: each machine with a copy has the device" },
 	{ .name = "only-read",
-	  .help = "for 'snapshot send': reserve no room, because nothing writes to the clone" },
+	  .help = "only for 'snapshot send': reserve no room for its temporary clone" },
 	{ 0 },
 };
 

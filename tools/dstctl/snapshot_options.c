@@ -25,6 +25,8 @@ const struct option_def snapshot_send_options[] = {
 };
 
 const struct option_def snapshot_receive_options[] = {
+	{ .name = "block-size", .arg = "BYTES",
+	  .help = "of a new volume, for disks with larger sectors (default: that of the source)" },
 	{ .name = "token", .help = "only print the token of an interrupted stream" },
 	{ .name = "abort", .help = "give an interrupted stream up, and free its room" },
 	{ .name = "copies", .arg = "N", .help = "for a new volume, as in 'volume create'" },

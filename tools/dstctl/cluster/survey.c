@@ -155,7 +155,7 @@ static void count_volume(struct cluster_view *view, const struct volume_view *v)
 		if (n->machine == NO_INDEX)
 			continue;
 		m = &view->machines[n->machine];
-		m->healed_away = false;
+		m->healed_away &= !v->heals;
 		m->second_site |= n->role == ROLE_ASYNC;
 		for (other = v->nodes; n->role == ROLE_COPY && other < v->nodes + v->nr; other++)
 			if (other != n && other->role == ROLE_COPY && other->machine != NO_INDEX)

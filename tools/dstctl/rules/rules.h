@@ -40,7 +40,7 @@ struct pool_view {
  * @maintenance: it may be away on purpose
  * @evacuated:	the operator has emptied it
  * @second_site: it has asynchronous copies, so it may be far away
- * @healed_away: it had nodes, and all of them were rebuilt elsewhere
+ * @healed_away: its nodes were rebuilt elsewhere, except for those of volumes that do not heal
  * @is_old:	it has DST 1.0, which lets each copy stand by
  * @nr_dead:	how many of its pools can't be read
  * @nr_pools:	number of @pools

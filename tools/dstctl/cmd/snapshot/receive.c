@@ -208,7 +208,7 @@ static int check_difference(const struct reception *r)
 				   r->ctx->args[0], r->name, r->ctx->args[0]);
 	if (check_closed(r) || become_primary(r) || open_with_base(r))
 		return EXIT_REFUSED;
-	/* With parts, the comparison reads the whole volume. The one before the writes must do. */
+	/* With parts, a comparison reads the whole volume. So only begin_writes() makes one. */
 	return !has_own_mark(r) && ((!has_parts(base.snapshot) && check_unchanged(r)) ||
 				    check_fits_after(header->max_bytes));
 }

@@ -77,7 +77,8 @@ static int create_staging(const struct reception *r)
 		json_array_extend(command, WORDS("--copies=1", "--here"));
 	else
 		json_array_extend(pass_options(r->ctx, command, ""),
-				  WORDS("--here", "--block-size",
+				  WORDS("--here",
+					option(r->ctx, "block-size") ? NULL : "--block-size",
 					number_word(r->stream.header.block_size)));
 	return run_dstctl(command);
 }

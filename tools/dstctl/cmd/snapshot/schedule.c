@@ -54,6 +54,12 @@ static const json_t *later_sent(const json_t *a, const json_t *b)
 	return lvm_number(a, "sent") > lvm_number(b, "sent") ? a : b;
 }
 
+/* Of two streams in one second, either may be the later one. */
+static bool sent_with(const json_t *a, const json_t *b)
+{
+	return lvm_number(a, "sent") == lvm_number(b, "sent");
+}
+
 /*
  * Returns the ids of what a receiver may still need: the snapshot and the base of the last stream,
  * of the last complete difference, of the last complete stream, and of the first one after that.
@@ -80,7 +86,8 @@ static json_t *pinned_by_streams(struct pooled *vol)
 		if (later_sent(lv, complete) != complete && (!cut || later_sent(cut, lv) == cut))
 			cut = lv;
 	json_array_foreach(sent, i, lv)
-		if (lv == last || lv == difference || lv == complete || lv == cut)
+		if (sent_with(lv, last) || sent_with(lv, difference) || sent_with(lv, complete) ||
+		    sent_with(lv, cut))
 			json_array_extend(ids, WORDS(json_text(lv, "id"),
 						     json_text(lv, "sent_from")));
 	return ids;

@@ -162,7 +162,7 @@ static int refuse_placement(const struct request *r)
 			   p->wish.witness ? "its witness" :
 			   textf("%s %d", r->data ? "shard" : "copy", p->nr + 1),
 			   lacks_text(&r->survey.view, &p->wish),
-			   "Add a machine or a disk, or name the machines with --on. With more machines there, --policy spread lets a volume be larger than a pool");
+			   "Add a machine or a disk, or name the machines with --on. For a volume that is larger than a pool, name more machines, and add --policy spread");
 }
 
 static const char *role_at(const struct request *r, int i)

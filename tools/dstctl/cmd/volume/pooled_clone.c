@@ -377,6 +377,9 @@ int volume_clone(struct context *ctx)
 				   ctx->args[0]);
 	if (!option_number(ctx, "failover", 10, 3600, &seconds))
 		return EXIT_USAGE;
+	/* A write to such a clone could fill the pool. */
+	if (option(ctx, "only-read") && !strstr(ctx->args[1], ".send-"))
+		return usage_error(ctx, "only 'snapshot send' may use --only-read. Leave it out");
 	if (option(ctx, "shared") && !option(ctx, "failover"))
 		return usage_error(ctx, "--shared needs --failover SECONDS");
 	if (check_volume_name(ctx->args[1]) || choose_machines(&c, ctx, source) ||
