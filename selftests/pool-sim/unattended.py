@@ -307,10 +307,9 @@ def two_die(cluster: Cluster) -> None:
     by_kind = {kind: volume for volume, kind in cluster.kinds.items()}
     for first in True, False:
         cluster.await_rest()
-        victims = [m for m in by_kind["pair"].roles if not first or m in by_kind["pinned"].roles]
-        cluster.lost.append(cluster.dice.choice(victims))
+        cluster.lost.append(cluster.dice.choice(list(by_kind["pinned" if first else "pair"].roles)))
         cut_power(cluster.lost[-1:], 100)
-        cluster.pause(30)
+        cluster.pause(OVERDUE if first else 30)
 
 
 def outage(cluster: Cluster) -> None:

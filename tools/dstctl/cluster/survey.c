@@ -206,6 +206,19 @@ static void mark_departed(struct survey *s)
 				s->view.machines[m].healed_away = true;
 }
 
+/* Healing would have moved the nodes of such a machine by now, if their volumes allowed that. */
+static void mark_left_behind(struct survey *s)
+{
+	const struct volume_view *v;
+	const struct node_view *n;
+
+	for (v = s->volumes; v < s->volumes + s->nr; v++)
+		for (n = v->nodes; !v->heals && n < v->nodes + v->nr; n++)
+			if (n->machine != NO_INDEX && s->cluster.all[n->machine].away &&
+			    n->condition == NODE_LOST && n->lost_ms >= s->view.heal_after_ms)
+				s->view.machines[n->machine].healed_away = true;
+}
+
 /* Reaches all machines, and keeps other surveys from planning moves until survey_end(). */
 int survey_lock(struct survey *s)
 {
@@ -240,6 +253,7 @@ int survey_take(struct survey *s, const json_t *memory)
 	mark_departed(s);
 	for (i = 0; i < s->view.nr; i++)
 		mark_machine(s, i, memory);
+	mark_left_behind(s);
 	for (i = 0; i < s->nr; i++)
 		count_volume(&s->view, &s->volumes[i]);
 	return 0;
