@@ -14,6 +14,8 @@
  *	delay MIN MAX		how long a request takes, in microseconds
  *	rate MB			it moves so many MB in a second; 0: no limit
  *	flush US		a flush, or a write with FUA, takes so much longer
+ *	seek US			a read or write that does not continue the last one keeps the
+ *				whole disk busy for so long. It needs a rate
  *	slow SECTOR COUNT MS	a write to one of these takes so much longer; COUNT 0 ends it
  *	zeroes CAN, discard CAN	0: it has no such command
  *	thin CHUNK STALE	it allocates chunks of so many sectors, and a discard frees only
@@ -46,12 +48,14 @@
 #include <linux/module.h>
 #include <linux/prandom.h>
 #include <linux/random.h>
+#include <linux/unaligned.h>
 #include <linux/xarray.h>
 
 #define NR_DISKS 32
 #define UNREADABLE XA_MARK_0
 #define NOTICED XA_MARK_1 /* a request has failed on it */
 #define GIB 2097152U /* sectors */
+#define MODEL_BYTES (SECTOR_SIZE - sizeof(u32))
 
 enum which {
 	READS = 1,
@@ -66,8 +70,9 @@ enum which {
  * @folder:	in debugfs
  * @lock:	protects what follows
  * @sectors:	size
- * @data:	the sectors, each an allocation of 512 bytes, ZEROES or STALE; none: zeroes. A
- *		chunk that is allocated has all its sectors here
+ * @data:	the sectors, each an allocation of 512 bytes, ZEROES, STALE or from by_model(); none:
+ *		zeroes. A chunk that is allocated has all its sectors here
+ * @model:	the number of the last model that it has made, or 0
  * @durable:	of each sector that was written and not flushed: what it was before, or ZEROES
  * @saved:	the sectors as they were remembered
  * @random:	decides how long a request takes, and what is lost
@@ -82,6 +87,8 @@ enum which {
  * @rate:	bytes in a microsecond, or 0
  * @busy_until:	when it has moved the data of all requests so far
  * @flush_us:	that a flush or a write with FUA takes longer
+ * @seek_us:	that it needs to get to another place
+ * @head:	the sector after the last read or write
  * @retry_ms:	for which it tries to read a bad sector
  * @retry_until: when it gives that up
  * @slow:	the place that is slow: its first sector, its length and the delay
@@ -101,6 +108,7 @@ struct sim_disk {
 	spinlock_t lock; /* what follows */
 	u64 sectors;
 	struct xarray data;
+	u32 model;
 	struct xarray durable;
 	struct xarray saved;
 	struct rnd_state random;
@@ -115,6 +123,8 @@ struct sim_disk {
 	u32 rate;
 	ktime_t busy_until;
 	u32 flush_us;
+	u32 seek_us;
+	u64 head;
 	u32 retry_ms;
 	ktime_t retry_until;
 	struct {
@@ -137,6 +147,8 @@ struct sim_disk {
 
 static struct sim_disk *disks[NR_DISKS];
 static struct dentry *debug_folder;
+/* Sectors that others equal in their first MODEL_BYTES. They stay until the module is unloaded. */
+static DEFINE_XARRAY_FLAGS(models, XA_FLAGS_ALLOC1 | XA_FLAGS_LOCK_IRQ);
 
 static u32 below(struct sim_disk *d, u32 limit)
 {
@@ -210,6 +222,33 @@ static void lose_cache(struct sim_disk *d, u32 percent)
 	}
 }
 
+/*
+ * The checksums of terabytes of zeroes would fill the memory. Their sectors differ only in the last
+ * word. Returns such a sector as that word and the number of a model, or else NULL.
+ */
+static void *by_model(struct sim_disk *d, const void *from, u32 bytes)
+{
+	void *model = xa_load(&models, d->model);
+
+	if (!model || memcmp(model, from, MODEL_BYTES)) {
+		if (bytes == SECTOR_SIZE || memcmp(from, from + SECTOR_SIZE, MODEL_BYTES) ||
+		    !memcmp(from, from + SECTOR_SIZE, SECTOR_SIZE))
+			return NULL;
+		model = kmemdup(from, MODEL_BYTES, GFP_ATOMIC);
+		if (!model || xa_alloc(&models, &d->model, model, xa_limit_31b, GFP_ATOMIC)) {
+			kfree(model);
+			return NULL;
+		}
+	}
+	return xa_mk_value((u64)d->model << 32 | get_unaligned_le32(from + MODEL_BYTES));
+}
+
+static void show_by_model(u64 value, void *to)
+{
+	memcpy(to, xa_load(&models, value >> 32), MODEL_BYTES);
+	put_unaligned_le32(value, to + MODEL_BYTES);
+}
+
 static void show_sector(const void *sector, void *to)
 {
 	static const char text[] = "earlier user's\r\n";
@@ -218,10 +257,12 @@ static void show_sector(const void *sector, void *to)
 	if (sector == STALE)
 		for (at = 0; at < SECTOR_SIZE; at += sizeof(text) - 1)
 			memcpy(to + at, text, sizeof(text) - 1);
-	else if (sector && sector != ZEROES)
-		memcpy(to, sector, SECTOR_SIZE);
-	else
+	else if (!sector || sector == ZEROES)
 		memset(to, 0, SECTOR_SIZE);
+	else if (xa_is_value(sector))
+		show_by_model(xa_to_value(sector), to);
+	else
+		memcpy(to, sector, SECTOR_SIZE);
 }
 
 /* Makes the sectors read as zeroes, and take no memory. */
@@ -307,9 +348,9 @@ static blk_status_t write_sectors(struct sim_disk *d, u64 sector, const void *fr
 	blk_status_t err = bytes ? allocate(d, sector, bytes >> SECTOR_SHIFT) : BLK_STS_OK;
 
 	for (; bytes && !err; bytes -= SECTOR_SIZE, from += SECTOR_SIZE, sector++) {
-		void *copy = memchr_inv(from, 0, SECTOR_SIZE) ?
-				     kmemdup(from, SECTOR_SIZE, GFP_ATOMIC) : ZEROES;
+		void *copy = memchr_inv(from, 0, SECTOR_SIZE) ? by_model(d, from, bytes) : ZEROES;
 
+		copy = copy ?: kmemdup(from, SECTOR_SIZE, GFP_ATOMIC);
 		if (!copy)
 			return BLK_STS_RESOURCE;
 		replace(d, sector, copy, durable);
@@ -438,7 +479,9 @@ static u64 draw_time(struct sim_disk *d, struct request *rq)
 	if (req_op(rq) == REQ_OP_FLUSH || rq->cmd_flags & REQ_FUA)
 		us += d->flush_us;
 	if (d->rate && (req_op(rq) == REQ_OP_READ || req_op(rq) == REQ_OP_WRITE)) {
-		d->busy_until = ktime_add_us(max(d->busy_until, now), blk_rq_bytes(rq) / d->rate);
+		d->busy_until = ktime_add_us(max(d->busy_until, now), blk_rq_bytes(rq) / d->rate +
+					     (first == d->head ? 0 : d->seek_us));
+		d->head = first + blk_rq_sectors(rq);
 		us += ktime_us_delta(d->busy_until, now);
 	}
 	if ((req_op(rq) == REQ_OP_WRITE || req_op(rq) == REQ_OP_WRITE_ZEROES) && d->slow.count &&
@@ -737,6 +780,8 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
 		d->rate = a;
 	} else if (!strcmp(verb, "flush")) {
 		d->flush_us = a;
+	} else if (!strcmp(verb, "seek")) {
+		d->seek_us = a;
 	} else if (!strcmp(verb, "skip")) {
 		d->skip = a;
 	} else if (!strcmp(verb, "retry")) {
@@ -845,6 +890,7 @@ static void __exit simdisk_exit(void)
 		if (disks[nr])
 			remove(nr);
 	debugfs_remove(debug_folder);
+	forget_all(&models);
 }
 
 module_init(simdisk_init);
