@@ -471,14 +471,14 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	const struct dstb_sync *sync = dstb_members_of(node->set)->sync;
 	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->life->grace_end);
 	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.began_at));
-	u64 left_ms = 0, total = 0, done = 0;
+	u64 lacks = dstb_node_missing_pieces(wi, node), left_ms = 0, total = 0, done = 0;
 	unsigned long now = jiffies;
 
 	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(end, now))
 		left_ms = jiffies_to_msecs(end - now);
 	if (dstb_node_is_syncing(node)) {
-		total = (u64)node->sync.total << wi->shift;
-		done = (u64)node->sync.done << wi->shift;
+		total = max(READ_ONCE(node->sync.sectors), lacks);
+		done = mul_u64_u32_div(total, node->sync.done, READ_ONCE(node->sync.total) ?: 1);
 	}
 	/* A resync that waits has no rate, and so no time left. */
 	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_overflow)))
@@ -497,7 +497,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	     nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
 	    (!uuid_is_null(&node->disk.uuid) &&
 	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||
-	    dstb_netlink_put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_missing_sectors(wi, node)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_DIRTY, lacks) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_RATE,
 				   ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||

@@ -348,6 +348,7 @@ void dstb_write_go(struct dstb_io *io)
 		io->req.order = DSTB_TURN_ORDERED;
 		fallthrough;
 	case DSTB_INTENT_GO:
+		dstb_missed_write(path->wi, io->address, io->req.nr_sectors);
 		write_start(io);
 		break;
 	case DSTB_INTENT_WAITS:

@@ -91,6 +91,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 		if (!dstb_region_is_on(wi, nr, node))
 			clear_bit(nr, node->sync.lacks);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
+	node->sync.sectors = dstb_missed_sectors(wi, node->sync.lacks);
 	node->sync.done = 0;
 	node->sync.began_at = jiffies;
 	return 0;
@@ -109,6 +110,7 @@ static int begin_partial(struct dstb_node *node)
 		cond_resched();
 	}
 	node->sync.total = 0;
+	node->sync.sectors = 0;
 	node->sync.done = 0;
 	node->sync.began_at = jiffies;
 	return dstb_bitmap_merge(wi, node, DSTB_MERGE_STALE_UNLESS_LACKED);
@@ -270,7 +272,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	else if (resync)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
 			  how == DSTB_JOIN_FULL_RESYNC ? "full resync" : "may have missed writes",
-			  (u64)node->sync.total << (members->wi->shift - DST_DISK_MIN_REGION));
+			  DIV_ROUND_UP_ULL(node->sync.sectors, SZ_1M >> SECTOR_SHIFT));
 	/* A rescue has accepted what its disk has. */
 	if (!resync)
 		WRITE_ONCE(node->sync.blank, false);

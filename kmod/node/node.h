@@ -198,6 +198,7 @@ enum dstb_postponed {
  * @to_sweep:	so many extents at the end of the map still need discards for unwritten subextents
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
+ * @sectors:	how much of the @total regions is to be copied, at most
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @began_at:	jiffies when its resync began
  * @blank:	DST_DISK_NODE_BLANK
@@ -217,6 +218,7 @@ struct dstb_node_sync {
 	u32 to_sweep;
 	u32 total;
 	u32 done;
+	u64 sectors;
 	u64 wrong;
 	unsigned long began_at;
 	bool blank;

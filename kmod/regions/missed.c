@@ -7,19 +7,23 @@
  * A write sets its region for all nodes. A node forgets the region when it has it, was flushed
  * after that, and has then stored a new bitmap sequence number. Neither a lost cache nor an
  * unnoticed rollback can take the region from it then.
+ *
+ * wi->pieces says where in a region the nodes may differ that have not forgotten it. Only a write
+ * of a mirror names its pieces. Whatever else lets a node miss a region counts for all of them.
  */
 #include <linux/slab.h>
 
+#include "regions/pieces.h"
 #include "regions/regions.h"
 
 /**
- * dstb_missed_set() - note that a region is about to change
+ * dstb_missed_begin() - note that writes to a region begin. Each needs dstb_missed_write()
  * @wi:		the bitmap of the volume
  * @nr:		the region, whose bit in wi->bits is set.
  *
  * Context: any, while the table of nodes can't change.
  */
-void dstb_missed_set(struct dstb_write_intent *wi, u32 nr)
+void dstb_missed_begin(struct dstb_write_intent *wi, u32 nr)
 {
 	unsigned long *missed;
 	u32 i;
@@ -30,6 +34,31 @@ void dstb_missed_set(struct dstb_write_intent *wi, u32 nr)
 		if (missed && !test_bit(nr, missed))
 			set_bit(nr, missed);
 	}
+}
+
+/* Notes the pieces of a write that counts in its region, before a node gets it. Any context. */
+void dstb_missed_write(struct dstb_write_intent *wi, u64 address, u32 nr_sectors)
+{
+	atomic64_t *known = &wi->pieces[dstb_write_intent_region(wi, address)];
+	u64 pieces = dstb_pieces_of(wi->shift, address, nr_sectors);
+
+	if (pieces & ~atomic64_read(known))
+		atomic64_or(pieces, known);
+}
+
+/* Like dstb_missed_begin(), for any change to a region. It is locked, or this is the meta_wq. */
+void dstb_missed_set(struct dstb_write_intent *wi, u32 nr)
+{
+	atomic64_set(&wi->pieces[nr], DSTB_ALL_PIECES);
+	dstb_missed_begin(wi, nr);
+}
+
+/* Returns the pieces of region @nr that a resync must copy. It is locked, or this is a guess. */
+u64 dstb_missed_pieces(const struct dstb_write_intent *wi, u32 nr)
+{
+	if (test_bit(nr, wi->unclean))
+		return DSTB_ALL_PIECES;
+	return dstb_pieces_to_copy(wi->shift, atomic64_read(&READ_ONCE(wi->pieces)[nr]));
 }
 
 /**
@@ -54,8 +83,10 @@ int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool
 		all = true;
 	}
 	/* Atomic, because writes set other bits of the same word. */
-	for_each_set_bit(nr, all ? wi->bits : wi->unclean, wi->nr_regions)
+	for_each_set_bit(nr, all ? wi->bits : wi->unclean, wi->nr_regions) {
+		atomic64_set(&wi->pieces[nr], DSTB_ALL_PIECES);
 		set_bit(nr, missed);
+	}
 	return 0;
 }
 
@@ -113,6 +144,17 @@ bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *nod
 	return true;
 }
 
+/*
+ * A write-behind node forgets nothing, but it has a region for good when the bit is cleared. Any
+ * other holder may bring that bit back.
+ */
+static bool needs_pieces(const struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr)
+{
+	return node->sync.missed && test_bit(nr, node->sync.missed) &&
+	       (test_bit(nr, wi->bits) ||
+		(!dstb_node_is_write_behind(node) && dstb_region_is_on(wi, nr, node)));
+}
+
 /**
  * dstb_missed_forget() - clear a region for the nodes that have it for good
  * @wi:		the bitmap of the volume
@@ -120,15 +162,22 @@ bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *nod
  * @nodes:	a bit for each node that was flushed after its last write, and then got a new bitmap
  *		sequence number
  *
- * Context: the volume's meta_wq.
+ * Context: the volume's meta_wq, with the lock of the region's bucket. The region is idle.
  */
 void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned long *nodes)
 {
+	bool needed = false;
 	u32 i;
 
-	for (i = 0; i < wi->set->nr_data && !test_bit(nr, wi->unclean); i++)
+	if (test_bit(nr, wi->unclean))
+		return;
+	for (i = 0; i < wi->set->nr_data; i++) {
 		if (could_forget(wi->set->nodes[i], nr) && test_bit(i, nodes))
 			clear_bit(nr, wi->set->nodes[i]->sync.missed);
+		needed |= needs_pieces(wi, wi->set->nodes[i], nr);
+	}
+	if (!needed)
+		atomic64_set(&wi->pieces[nr], 0);
 }
 
 /**
@@ -152,4 +201,28 @@ u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct d
 	return min((u64)bitmap_weight_and(lacks, wi->bits, wi->nr_regions) << wi->shift,
 		   dstb_extent_sectors(&wi->set->map.geo,
 				       READ_ONCE(wi->set->map.used[node->index])));
+}
+
+/* Returns how much a resync copies of the marked ones among some @regions, at most. */
+u64 dstb_missed_sectors(const struct dstb_write_intent *wi, const unsigned long *regions)
+{
+	u64 sectors = 0;
+	u32 nr;
+
+	for_each_and_bit(nr, regions, wi->bits, wi->nr_regions)
+		sectors += dstb_pieces_sectors(wi->shift, dstb_missed_pieces(wi, nr));
+	return sectors;
+}
+
+/* Like dstb_node_missing_sectors(), but counts only the pieces of each region. Process context. */
+u64 dstb_node_missing_pieces(const struct dstb_write_intent *wi, const struct dstb_node *node)
+{
+	u64 most = dstb_node_missing_sectors(wi, node);
+	const unsigned long *lacks;
+
+	guard(rcu)();
+	lacks = dstb_node_keeps_up(node) ? node->sync.lacks : READ_ONCE(node->sync.missed);
+	if (!most || !lacks || READ_ONCE(node->sync.blank))
+		return most;
+	return min(dstb_missed_sectors(wi, lacks), most);
 }

@@ -204,6 +204,7 @@ struct dstb_stripes {
  * @seen:	unclean regions that were read; the resync takes them first
  * @unchecked:	regions whose shards the worker is to compare: resync/check.c
  * @stale:	regions whose data may be newer than their sums: stale.c
+ * @pieces:	for each region, the pieces that some node may lack: missed.c
  * @stripes:	with parity, what the holders that are not in sync have missed
  * @idle:	regions that have had no write and no lock since @pass began
  * @buckets:	hash table of the slots in use
@@ -245,6 +246,7 @@ struct dstb_write_intent {
 	unsigned long *seen;
 	unsigned long *unchecked;
 	unsigned long *stale;
+	atomic64_t *pieces;
 	struct dstb_stripes stripes;
 	unsigned long *idle;
 	struct dstb_write_intent_bucket *buckets;
@@ -460,13 +462,18 @@ void dstb_region_holders(const struct dstb_write_intent *wi, u32 nr, unsigned lo
 bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node);
 
 /* missed.c */
+void dstb_missed_begin(struct dstb_write_intent *wi, u32 nr);
+void dstb_missed_write(struct dstb_write_intent *wi, u64 address, u32 nr_sectors);
 void dstb_missed_set(struct dstb_write_intent *wi, u32 nr);
+u64 dstb_missed_pieces(const struct dstb_write_intent *wi, u32 nr);
 int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool all);
 u32 dstb_missed_next(const struct dstb_write_intent *wi, u32 nr, u32 end);
 bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *node, u32 nr);
 void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned long *nodes);
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
+u64 dstb_missed_sectors(const struct dstb_write_intent *wi, const unsigned long *regions);
+u64 dstb_node_missing_pieces(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* rounds.c */
 bool dstb_rounds_pending(const struct dstb_node *node, u64 ticket);

@@ -232,7 +232,7 @@ again:
 		if (!set)
 			set_bit(nr, wi->bits);
 		clear_bit(nr, wi->idle);
-		dstb_missed_set(wi, nr);
+		dstb_missed_begin(wi, nr);
 		dstb_hot_note(wi, nr);
 		verdict = enter(wi, fresh, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
@@ -593,10 +593,12 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->unchecked = dstb_bitmap_alloc(wi->nr_regions);
 	wi->stale = dstb_bitmap_alloc(wi->nr_regions);
 	wi->idle = dstb_bitmap_alloc(wi->nr_regions);
+	wi->pieces = kvcalloc(wi->nr_regions, sizeof(*wi->pieces), GFP_KERNEL);
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
 	wi->slots = vcalloc(wi->nr_slots, sizeof(*wi->slots));
 	if (!wi->bits || !wi->unclean || !wi->seen || !wi->unchecked || !wi->stale || !wi->idle ||
-	    !wi->buckets || !wi->slots || dstb_stripes_alloc(&wi->stripes, &wi->set->map.geo))
+	    !wi->pieces || !wi->buckets || !wi->slots ||
+	    dstb_stripes_alloc(&wi->stripes, &wi->set->map.geo))
 		return -ENOMEM;
 	for (i = 0; i < BIT(wi->hash_bits); i++)
 		spin_lock_init(&wi->buckets[i].lock);
@@ -660,6 +662,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	kvfree(wi->hot.words);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
+	kvfree(wi->pieces);
 	vfree(wi->idle);
 	dstb_stripes_free(&wi->stripes);
 	vfree(wi->stale);

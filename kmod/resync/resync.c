@@ -13,6 +13,7 @@
 #include "node/last_holders.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
+#include "regions/pieces.h"
 #include "resync/resync.h"
 
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
@@ -33,6 +34,7 @@ enum choice {
  * @choice:	why it was taken
  * @began_ns:	when it began
  * @unclean:	all copies are made equal. Otherwise only those that lack the region are written
+ * @pieces:	of it that are copied
  * @baseline:	from before the lock
  * @missed:	the nodes that have missed a part of it
  */
@@ -41,6 +43,7 @@ struct region {
 	enum choice choice;
 	u64 began_ns;
 	bool unclean;
+	u64 pieces;
 	struct dstb_baseline baseline;
 	DECLARE_BITMAP(missed, DSTB_MAX_NODES);
 };
@@ -120,12 +123,15 @@ static int resync_run(struct dstb_copier *copier)
 /* With parity, a run consists of stripes that the same holders have missed. */
 static u32 cut_run(const struct dstb_copy *copy, u64 address, u32 nr_sectors, bool *skip)
 {
+	const struct region *region = container_of_const(copy, struct region, copy);
 	struct dstb_extent entry;
 
-	/* A single holder is read only for its sums. */
 	if (!copy->sync->path->parity) {
-		*skip = !container_of_const(copy, struct region, copy)->unclean &&
-			!dstb_sync_next_run(copy->sync, &address, address + 1);
+		nr_sectors = dstb_pieces_measure(copy->sync->wi->shift, region->pieces, address,
+						 nr_sectors, skip);
+		/* A single holder is read only for its sums. */
+		*skip = *skip ||
+			(!region->unclean && !dstb_sync_next_run(copy->sync, &address, address + 1));
 		return nr_sectors;
 	}
 	nr_sectors = min(nr_sectors, dstb_stripes_alike(copy->sync->wi, address));
@@ -163,6 +169,15 @@ static bool note_spreading(struct dstb_sync *sync, struct dstb_copy *copy)
 	return !flags || dstb_sync_note_suspect(sync, extent, flags);
 }
 
+/* The list of lost and mismatched sectors assumes that a resync gives a node all of a region. */
+static bool has_damage(struct dstb_write_intent *wi, u32 nr)
+{
+	u64 address = (u64)nr << wi->shift;
+
+	return dstb_lost_has(&wi->damage->lost, address, BIT_ULL(wi->shift)) ||
+	       dstb_mismatch_has(wi, address, BIT_ULL(wi->shift));
+}
+
 static int begin_region(struct dstb_copy *copy)
 {
 	struct region *region = to_region(copy);
@@ -181,6 +196,8 @@ static int begin_region(struct dstb_copy *copy)
 		return -EAGAIN;
 	if (region->unclean)
 		dstb_missed_set(sync->wi, copy->nr);
+	region->pieces = has_damage(sync->wi, copy->nr) ? DSTB_ALL_PIECES :
+			 dstb_missed_pieces(sync->wi, copy->nr);
 	return 0;
 }
 

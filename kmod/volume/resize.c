@@ -32,6 +32,7 @@ struct resize {
 	bool fit;				/* the caller gives all disks the right size */
 	u32 nr_regions;				/* at the new size */
 	unsigned long *bitmaps[NR_BITMAPS];	/* new ones; after swap_bitmaps(), the old ones */
+	atomic64_t *pieces;			/* likewise */
 	struct dstb_stripes stripes;		/* likewise */
 	unsigned long *lacks[DSTB_MAX_NODES];	/* likewise */
 	u64 sizes[DSTB_MAX_NODES];		/* of the data areas */
@@ -302,7 +303,10 @@ static int alloc_bitmaps(struct resize *z)
 		if (!z->lacks[i])
 			return -ENOMEM;
 	}
-	return z->bitmaps[0] ? dstb_stripes_alloc(&z->stripes, &z->c.map->geo) : 0;
+	if (!z->bitmaps[0])
+		return 0;
+	z->pieces = kvcalloc(z->nr_regions, sizeof(*z->pieces), GFP_KERNEL);
+	return z->pieces ? dstb_stripes_alloc(&z->stripes, &z->c.map->geo) : -ENOMEM;
 }
 
 /* ---- on the meta_wq, without requests and resync ---- */
@@ -331,6 +335,8 @@ static void swap_bitmaps(struct resize *z)
 		bitmap_copy_clear_tail(z->lacks[i], sync->lacks, wi->nr_regions);
 		z->lacks[i] = xchg(&sync->lacks, z->lacks[i]);
 	}
+	memcpy(z->pieces, wi->pieces, wi->nr_regions * sizeof(*z->pieces));
+	z->pieces = xchg(&wi->pieces, z->pieces);
 	synchronize_rcu();
 	for_each_set_bit(i, old_unclean, wi->nr_regions)
 		set_bit(i, wi->unclean);
@@ -593,6 +599,7 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink, bool 
 		vfree(z->bitmaps[i]);
 	for (i = 0; i < DSTB_MAX_NODES; i++)
 		kvfree(z->lacks[i]);
+	kvfree(z->pieces);
 	dstb_stripes_free(&z->stripes);
 	return err;
 }
