@@ -361,8 +361,11 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	}
 	apply_grant(session, &session->welcome, wanted);
 	dstb_transport_get_own(sock, &session->own);
-	if (sk_is_tcp(sock->sk))
+	if (sk_is_tcp(sock->sk)) {
 		session->first_trip_ns = (u64)tcp_min_rtt(tcp_sk(sock->sk)) * NSEC_PER_USEC + 1;
+		/* A SYN that has met the end of an outage says nothing about the link. */
+		session->resent = data_race(tcp_sk(sock->sk)->total_retrans);
+	}
 	err = check_grant(session, errmsg);
 	if (err) {
 		dstb_transport_release(sock);

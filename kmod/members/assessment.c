@@ -196,6 +196,30 @@ static bool failover_needs(const struct dstb_node *node, enum dstb_others others
 }
 
 /*
+ * Returns true if a node answers no PING, and a third machine has answered since requests wait. So
+ * the fault is not the primary's. On a link that loses packets, TCP may pause for that long. An
+ * operator who has set a grace time wants to wait for it.
+ */
+static bool is_gone(const struct dstb_node *node, const struct dstb_assess *figures)
+{
+	u64 since_ms = min_t(u64, div_u64(figures->waiting_ns, NSEC_PER_MSEC) * 9 / 10, QUIET_MS);
+	const struct dstb_node *other;
+	u32 i;
+
+	if (!(figures->flags & DSTB_ASSESS_UNREACHABLE) || !dstb_node_is_awaited(node) ||
+	    node->disk.here || dstb_watch_packet_loss(node) ||
+	    dstb_setting(node->set, DST_SET_GRACE_MS) != DST_GRACE_DEFAULT)
+		return false;
+	for (i = 0; i < node->set->nr_nodes; i++) {
+		other = node->set->nodes[i];
+		if (!other->disk.here && other->disk.machine != node->disk.machine &&
+		    dstb_node_is_up(other) && dstb_endpoint_quiet_ms(other->ep) < since_ms)
+			return true;
+	}
+	return false;
+}
+
+/*
  * Returns true if a slow node must be in service. The resync of a slow node is costly. So a node
  * that is out of service is not needed just because another one is reconnecting.
  */
@@ -211,6 +235,8 @@ static bool is_needed(const struct dstb_node *node, const struct dstb_assess *fi
 			return true;
 		others = DSTB_OTHERS_READY;
 	}
+	if (figures->copies && figures->copies <= DSTB_ASSESS_COPIES && is_gone(node, figures))
+		return !dstb_core_has_other_copies(set->core, node->index, 1, others);
 	return !figures->copies || failover_needs(node, others) ||
 	       !dstb_core_has_other_copies(set->core, node->index, figures->copies, others) ||
 	       (change_needs(node) && !dstb_assess_hangs(figures));
@@ -313,15 +339,27 @@ static void give_up_slow(struct dstb_node *node)
 	dstb_member_set_aside(node, reason);
 }
 
+/* While requests wait for a node, the watch looks closely as soon as its PING is overdue. */
+static unsigned long next_look(const struct dstb_node *node)
+{
+	u32 quiet_ms = dstb_endpoint_quiet_ms(node->ep);
+
+	if (!waiting_ns(node) || !dstb_node_is_ready(node) || quiet_ms >= 2 * QUIET_MS)
+		return HZ;
+	return quiet_ms < QUIET_MS ? msecs_to_jiffies(QUIET_MS - quiet_ms) + 1 : HZ / 10;
+}
+
 /**
  * dstb_assessment_watch() - assess the nodes with data, and give the slow ones up
  * @members:	the membership of the volume
  *
  * Context: the watch; sleeps, but does not wait for I/O.
+ * Return: the jiffies until it should be called again.
  */
-void dstb_assessment_watch(struct dstb_members *members)
+unsigned long dstb_assessment_watch(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
+	unsigned long delay = HZ;
 	struct dstb_node *node;
 	u32 i;
 
@@ -336,7 +374,9 @@ void dstb_assessment_watch(struct dstb_members *members)
 			assess(node);
 		if (dstb_node_is_slow(node) && dstb_node_is_awaited(node))
 			give_up_slow(node);
+		delay = min(delay, next_look(node));
 	}
+	return delay;
 }
 
 /**

@@ -406,7 +406,7 @@ bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_location *to
 
 /* assessment.c */
 u32 dstb_assessment_rate_sample(const struct dstb_leg *leg);
-void dstb_assessment_watch(struct dstb_members *members);
+unsigned long dstb_assessment_watch(struct dstb_members *members);
 bool dstb_assessment_delays_resync(const struct dstb_node *node);
 void dstb_assessment_new_policy(struct dstb_node_set *set);
 void dstb_assessment_reset(struct dstb_node *node);

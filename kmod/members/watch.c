@@ -422,7 +422,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	struct dstb_node *node;
 	bool recheck = dstb_failures_are_due(&members->wi->damage->failures[READ]) ||
 		       dstb_failures_are_due(&members->wi->damage->failures[WRITE]);
-	unsigned long delay = HZ;
+	unsigned long delay;
 	u32 aborted = 0, i;
 
 	dstb_lease_renew(members);
@@ -432,7 +432,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 		for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
 			dstb_endpoint_measure_silence(node->ep);
 	dstb_write_behind_watch(members);
-	dstb_assessment_watch(members);
+	delay = dstb_assessment_watch(members);
 	watch_extent_locks(members);
 	mutex_lock(&members->set->nodes_lock);
 	rcu_read_lock();
@@ -441,7 +441,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 		recheck |= dstb_room_is_due(node);
 		/* Writes wait until its requests can be timed out. */
 		if (is_set_aside(node) && jiffies - READ_ONCE(node->health.absent_since) < HZ)
-			delay = HZ / 10;
+			delay = min(delay, HZ / 10UL);
 	}
 	rcu_read_unlock();
 	mutex_unlock(&members->set->nodes_lock);

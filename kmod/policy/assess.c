@@ -170,7 +170,7 @@ void dstb_assess_propose(struct dstb_fault_history *history, struct dstb_assess 
 	figures->penalties = history->penalties;
 	figures->steady_ms = history->steady_ms;
 	figures->hold_down_ms = history->hold_down_ms;
-	figures->copies = 2;
+	figures->copies = DSTB_ASSESS_COPIES;
 }
 
 /**

@@ -9,6 +9,7 @@
 
 #include "uapi/dst_policy.h"
 
+#define DSTB_ASSESS_COPIES 2	/* that must stay in sync without a slow node, by default */
 #define DSTB_HANGS_MS	500	/* a single request makes a node slow after so long */
 
 /**
