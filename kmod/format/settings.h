@@ -60,10 +60,10 @@ static inline u32 dstb_settings_grace_ms(u64 setting, u32 copies)
 	return copies > 1 ? 5000 : 30000;
 }
 
-/* Returns the dirty limit in bytes. The default takes ten minutes to compare at 430 MB/s. */
+/* Returns the dirty limit in bytes. The default takes 40 minutes to compare at 460 MB/s. */
 static inline u64 dstb_settings_dirty_limit(u64 setting)
 {
-	return setting ?: 256ULL << 30;
+	return setting ?: 1ULL << 40;
 }
 
 #endif /* _DSTB_SETTINGS_H */

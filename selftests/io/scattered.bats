@@ -149,7 +149,7 @@ written_ssds() { ssds "$1" && scatter 400 && retry 60 is_written && quiet v; }
 	between "to compare" "$(mib_of unverified)" 6000 20480
 	equal limit "$(mib_of dirty_limit)" 20480
 	dstctl volume set v --dirty-limit default
-	equal "default limit" "$(mib_of dirty_limit)" $((256 << 10))
+	equal "default limit" "$(mib_of dirty_limit)" $((1 << 20))
 }
 
 # heat: the first half of v is hot, but has had writes to only some hundred regions
