@@ -92,17 +92,20 @@ static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node, 
 	return test_bit(node->index, e->may_discard);
 }
 
+/* With a @payload, the range is one subextent. */
 static void add_holders(struct dstb_erase *e, const struct dstb_switch *s, u64 offset,
-			u64 nr_sectors, void *data)
+			u64 nr_sectors, const struct dstb_first_write_data *payload)
 {
+	const struct dstb_geometry *geo = &e->set->map.geo;
+	u32 subextent = offset >> dstb_subextent_shift(geo), i;
 	struct dstb_node *node;
-	u32 i;
 
 	for (i = 0; i < s->to.nr; i++) {
 		node = e->set->nodes[dstb_slot_node(s->to.slots[i])];
 		if (may_erase(e, node, s->extent))
-			add(e, s, node, dstb_slot_sector(&e->set->map.geo, s->to.slots[i]) + offset,
-			    nr_sectors, data);
+			add(e, s, node, dstb_slot_sector(geo, s->to.slots[i]) + offset, nr_sectors,
+			    dstb_first_write_data_find(payload, s->extent, subextent,
+						       s->to.shards[i]));
 	}
 }
 
@@ -178,7 +181,7 @@ static void nothing_fn(void *arg)
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 {
 	struct dstb_erase *e = &fill->erase;
-	u32 shift = dstb_subextent_shift(&e->set->map.geo), *left = fill->left, subextent, i;
+	u32 shift = dstb_subextent_shift(&e->set->map.geo), *left = fill->left, i;
 	struct dstb_switch *s;
 	bool more;
 
@@ -190,12 +193,9 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 		left[i] = fill->switches[i].err ? 0 : fill->subextents[i];
 	do {
 		for (i = 0, s = fill->switches, more = false; i < fill->nr; i++, s++) {
-			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1) {
-				subextent = __ffs(left[i]);
-				add_holders(e, s, (u64)subextent << shift, BIT_ULL(shift),
-					    dstb_first_write_data_find(fill->payload, s->extent,
-								       subextent));
-			}
+			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1)
+				add_holders(e, s, (u64)__ffs(left[i]) << shift, BIT_ULL(shift),
+					    fill->payload);
 			more |= !!left[i];
 		}
 		run(e);

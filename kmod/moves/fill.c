@@ -17,6 +17,7 @@
 #define MIN_AHEAD	(SZ_4M >> SECTOR_SHIFT)		/* zeroed ahead of a sequential writer */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)
 #define FREE_AHEAD	(SZ_64M >> SECTOR_SHIFT)	/* at once, if zeroes take no room */
+#define MAX_CODED	(SZ_32M >> SECTOR_SHIFT)	/* of a stream with parity, in one batch */
 #define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* time allowed for zeroing ahead */
 
 static struct dstb_extent_locks *extent_locks_of(const struct dstb_fill *fill)
@@ -107,6 +108,15 @@ static bool is_full(const struct dstb_fill *fill)
 	       fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS / DSTB_MAX_FILLS * room);
 }
 
+/* With parity, the batch of a stream stays small enough to carry its data. */
+static bool takes_no_more(const struct dstb_fill *fill, enum dstb_lock_reason why)
+{
+	return is_full(fill) ||
+	       (fill->members->path->coding && why == DSTB_LOCK_FILL &&
+		fill->nr_scattered <= fill->nr / 2 &&
+		fill->sectors * extent_locks_of(fill)->geo->data >= MAX_CODED);
+}
+
 /* Changes some @subextents of element @i of the batch. */
 static void flip(struct dstb_fill *fill, u32 i, u32 subextents)
 {
@@ -163,7 +173,7 @@ static bool try_add(struct dstb_fill *fill, u32 extent, enum dstb_lock_reason wh
 
 	dstb_map_get(&set->map, extent, &entry);
 	err = check_holders(set, &entry, why);
-	if (!err && (is_full(fill) || !dstb_extent_lock_is_idle(locks, extent)))
+	if (!err && (takes_no_more(fill, why) || !dstb_extent_lock_is_idle(locks, extent)))
 		return false;
 	/* The extent may have changed since the requests have looked at it. */
 	subextents = dstb_extent_lock_wanted(locks, extent);
@@ -269,7 +279,7 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 subextents, u64 least,
 
 static void look_ahead_all(struct dstb_fill *fill)
 {
-	u64 budget = fill->sectors + min(fill->ahead, MAX_AHEAD);
+	u64 budget = fill->sectors + (fill->slow ? MAX_SLOW : min(fill->ahead, MAX_AHEAD));
 	u64 least = least_ahead(fill->members->set);
 	u32 wanted[DSTB_MAX_FILLS], i;
 
@@ -350,6 +360,12 @@ void dstb_fill_begin(struct dstb_fill *fill, bool background)
 	dstb_baseline_take(fill->members->sync, &fill->baseline);
 }
 
+/* Returns true if first-write data would save the batch its zeroes, or its writes the journal. */
+static bool may_carry_data(const struct dstb_fill *fill)
+{
+	return !fill->background && (fill->slow || fill->members->path->coding);
+}
+
 /**
  * dstb_fill_collect() - make a batch
  * @fill:	a batch worker without one
@@ -374,10 +390,11 @@ bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_lock_reason why,
 		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
 			unlocked |= try_add(fill, extent, why);
 	if (fill->nr)
-		fill->turn = is_full(fill) ? fill->turn + fill->nr : 0;
+		fill->turn = takes_no_more(fill, why) ? fill->turn + fill->nr : 0;
 	fill->nr_wanted = fill->nr;
 	fill->wanted = fill->sectors;
-	if (why == DSTB_LOCK_FILL && !fill->slow && !fill->singly)
+	/* If many writes wait, they bring their own data. */
+	if (why == DSTB_LOCK_FILL && !fill->singly && !(may_carry_data(fill) && fill->plenty))
 		look_ahead_all(fill);
 	if (unlocked)
 		dstb_io_kick_held(fill->members->path);
@@ -559,7 +576,7 @@ static void sum_batch(struct dstb_fill *fill)
 					      dstb_subextent_address(geo, extent, __ffs(left)),
 					      shard, dstb_subextents_sectors(geo, 1),
 					      dstb_first_write_data_find(fill->payload, extent,
-									 __ffs(left)));
+									 __ffs(left), shard));
 	}
 	/*
 	 * No write waits for this batch. Its bits would only lengthen the resync after a crash. But
@@ -578,8 +595,7 @@ static void fill_batch(struct dstb_fill *fill)
 
 	for (i = 0; i < fill->nr; i++)
 		fill->switches[i].err = err;
-	fill->payload = fill->slow && !fill->background && !fill->members->path->coding ?
-			dstb_first_write_data_load(fill) : NULL;
+	fill->payload = may_carry_data(fill) ? dstb_first_write_data_load(fill) : NULL;
 	sum_batch(fill);
 	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
@@ -588,9 +604,10 @@ static void fill_batch(struct dstb_fill *fill)
 	zeroed = ktime_get_ns();
 	attribute_errors(fill, fill->nr == 1 && fill->sectors == fill->wanted);
 	all = switch_batch(fill);
+	fill->plenty = may_carry_data(fill) && dstb_first_write_data_is_plenty(fill);
 	if (fill->committed)
 		unlock_switched(fill);
-	if (!fill->slow)
+	if (!fill->slow && !fill->payload)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
 	dstb_first_write_data_end(fill->payload, all && fill->committed && has_enough_copies(fill));
 	dstb_io_kick_held(fill->members->path);

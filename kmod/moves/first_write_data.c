@@ -5,14 +5,19 @@
  * of these zeroes. That data is the first-write data of the batch. Its writes end with the commit,
  * and so do writes of zeroes.
  *
+ * With parity this also saves the journal: a crash before the commit leaves the subextents
+ * unwritten, so no row can be torn.
+ *
  * This only saves time. Without memory, or after any error, the writes start again as usual.
  */
 #include <linux/slab.h>
 
 #include "lib/wait.h"
 #include "moves/subextents.h"
+#include "parity/code.h"
 
 #define MIN_SECTORS	(SZ_4M >> SECTOR_SHIFT)		/* less is not worth the memory */
+#define MIN_CODED	(SZ_8M >> SECTOR_SHIFT)		/* less is faster through the journal */
 #define MAX_SECTORS	(SZ_128M >> SECTOR_SHIFT)
 #define GFP_FIRST_WRITE_DATA	(GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN)
 
@@ -20,17 +25,24 @@
  * struct dstb_first_write_data - the writes that a batch carries
  * @fill:	has the batch
  * @bios:	the writes. Each lies wholly in its subextents
+ * @sectors:	of these writes
  * @first:	for each extent of the batch, its first element of @data
  * @nr:		length of @data
- * @data:	for each subextent of the batch, its new contents; NULL for zeroes
+ * @data:	for each subextent of the batch, its new contents, shard after shard; NULL for zeroes
  */
 struct dstb_first_write_data {
 	const struct dstb_fill *fill;
 	struct bio_list bios;
+	u64 sectors;
 	u32 first[DSTB_MAX_FILLS];
 	u32 nr;
 	void *data[];
 };
+
+static u32 shard_bytes(const struct dstb_geometry *geo)
+{
+	return SECTOR_SIZE << dstb_subextent_shift(geo);
+}
 
 /* Returns the element of payload->data for a subextent, or -1 if the batch does not have that. */
 static int find_subextent(const struct dstb_first_write_data *payload, u32 extent, u32 subextent)
@@ -90,10 +102,10 @@ static bool copy_bio(struct dstb_first_write_data *payload, struct bio *bio)
 	for (; iter.bi_size; bio_advance_iter(bio, &iter, bytes)) {
 		data = &payload->data[locate(payload, &iter, &offset, &bytes)];
 		*data = *data ?:
-				kvzalloc(SECTOR_SIZE << dstb_subextent_shift(geo),
-					 GFP_FIRST_WRITE_DATA);
+			kvcalloc(dstb_nr_shards(geo), shard_bytes(geo), GFP_FIRST_WRITE_DATA);
 		if (!*data)
 			return false;
+		offset += dstb_column_of(geo, iter.bi_sector) * shard_bytes(geo);
 		part = iter;
 		part.bi_size = bytes;
 		__bio_for_each_segment(vec, bio, at, part) {
@@ -102,6 +114,22 @@ static bool copy_bio(struct dstb_first_write_data *payload, struct bio *bio)
 		}
 	}
 	return true;
+}
+
+static void add_parity(struct dstb_first_write_data *payload, const struct dstb_geometry *geo)
+{
+	struct dstb_codeword word = {
+		.geo = geo, .shard_stride = shard_bytes(geo), .bytes = DSTB_ROW_BYTES,
+	};
+	u32 at, i;
+
+	for (i = 0; i < payload->nr; i++) {
+		for (at = 0; payload->data[i] && at < word.shard_stride; at += word.bytes) {
+			word.first = payload->data[i] + at;
+			dstb_code_complete(&word, dstb_data_shards(geo));
+		}
+		cond_resched();
+	}
 }
 
 /* Returns true if no held bio is being started again. A wrong answer only costs zeroes. */
@@ -149,6 +177,23 @@ static bool any_write_behind(const struct dstb_fill *fill)
 	return false;
 }
 
+/*
+ * Returns true if so many writes wait at the end of a batch that the next one will probably get
+ * their data. When it begins, it may see only the first of them.
+ */
+bool dstb_first_write_data_is_plenty(const struct dstb_fill *fill)
+{
+	struct dstb_io_path *path = fill->members->path;
+	u64 enough = path->coding ? MIN_CODED : MIN_SECTORS;
+	u64 sectors = fill->payload ? fill->payload->sectors : 0;
+	const struct bio *bio;
+
+	guard(spinlock_irq)(&path->lock);
+	for (bio = path->held.head; bio && sectors < enough; bio = bio->bi_next)
+		sectors += bio_op(bio) == REQ_OP_WRITE ? bio_sectors(bio) : 0;
+	return sectors >= enough;
+}
+
 /**
  * dstb_first_write_data_load() - take the writes that wait for a batch, and copy their data
  * @fill:	has a batch of first writes
@@ -158,13 +203,14 @@ static bool any_write_behind(const struct dstb_fill *fill)
  */
 struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill *fill)
 {
-	u32 nr = fill->sectors >> dstb_subextent_shift(&fill->members->set->map.geo), i;
+	const struct dstb_geometry *geo = &fill->members->set->map.geo;
+	u64 size = fill->sectors * dstb_holders_needed(geo);
+	u32 nr = fill->sectors >> dstb_subextent_shift(geo), i;
 	struct dstb_first_write_data *payload;
 	struct bio *bio;
-	u64 sectors;
 	bool ok;
 
-	if (fill->sectors < MIN_SECTORS || fill->sectors > MAX_SECTORS || any_write_behind(fill))
+	if (size < MIN_SECTORS || size > MAX_SECTORS || any_write_behind(fill))
 		return NULL;
 	payload = kzalloc(struct_size(payload, data, nr), GFP_FIRST_WRITE_DATA);
 	if (!payload)
@@ -172,23 +218,25 @@ struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill 
 	payload->fill = fill;
 	for (i = 0; i < fill->nr; payload->nr += hweight32(fill->subextents[i++]))
 		payload->first[i] = payload->nr;
-	sectors = take_writes(payload);
-	ok = sectors >= MIN_SECTORS && sectors >= fill->sectors / 2;
+	payload->sectors = take_writes(payload);
+	ok = payload->sectors >= MIN_SECTORS && payload->sectors >= size / 2;
 	bio_list_for_each(bio, &payload->bios)
 		ok = ok && (bio_op(bio) == REQ_OP_WRITE_ZEROES || copy_bio(payload, bio));
+	if (ok && dstb_has_parity(geo))
+		add_parity(payload, geo);
 	if (ok)
 		return payload;
 	dstb_first_write_data_end(payload, false);
 	return NULL;
 }
 
-/*
- * Returns the new contents of a subextent of the batch, or NULL for zeroes. @payload may be NULL.
- */
+/* Returns the new contents of a shard in the batch, or NULL for zeroes. @payload may be NULL. */
 void *dstb_first_write_data_find(const struct dstb_first_write_data *payload, u32 extent,
-				 u32 subextent)
+				 u32 subextent, u32 shard)
 {
-	return payload ? payload->data[find_subextent(payload, extent, subextent)] : NULL;
+	void *data = payload ? payload->data[find_subextent(payload, extent, subextent)] : NULL;
+
+	return data ? data + shard * shard_bytes(&payload->fill->members->set->map.geo) : NULL;
 }
 
 /**

@@ -58,6 +58,7 @@ struct dstb_erase {
  * @payload:	the writes that it carries, or NULL
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
  * @turn:	extents that it has taken since its last batch that was not full
+ * @plenty:	dstb_first_write_data_is_plenty() at the end of its last batch of first writes
  * @baseline:	from before the batch
  * @background:	no request has asked for the batch. Then it is not @prompt, and releases nothing
  * @nr:		extents in the batch
@@ -88,6 +89,7 @@ struct dstb_fill {
 	struct dstb_first_write_data *payload;
 	u32 ahead;
 	u32 turn;
+	u8 plenty;
 	struct dstb_baseline baseline;
 	u8 background;
 	u32 nr;
@@ -159,7 +161,8 @@ bool dstb_background_collect(struct dstb_fill *fill);
 /* first_write_data.c */
 struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill *fill);
 void *dstb_first_write_data_find(const struct dstb_first_write_data *payload, u32 extent,
-				 u32 subextent);
+				 u32 subextent, u32 shard);
+bool dstb_first_write_data_is_plenty(const struct dstb_fill *fill);
 void dstb_first_write_data_end(struct dstb_first_write_data *payload, bool stored);
 
 /* erase.c */
