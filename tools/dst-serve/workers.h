@@ -15,7 +15,7 @@ enum group {
 	NR_GROUPS,
 };
 
-#define NR_THREADS	13	/* of one export, at most. Each has a number below this */
+#define NR_THREADS	69	/* of one export, at most. Each has a number below this */
 
 /**
  * struct job - work for a thread
