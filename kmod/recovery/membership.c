@@ -105,7 +105,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->committed = core->term;
 	core->bitmap_epoch = election->bitmap_epoch;
 	core->old_lease = (!election->forced || election->unanimous) &&
-			  !(record->flags & DST_DISK_CLEAN);
+			  !(record->flags & DST_DISK_CLEAN) && record->gen.term != DSTB_NO_WRITER;
 	for (i = 0; i < record->nr; i++)
 		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {

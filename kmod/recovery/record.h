@@ -20,6 +20,8 @@
 #define DSTB_MAX_LEAD		(1ULL << (16 + DSTB_OWNER_BITS)) /* 2^16 claims */
 #endif
 
+/* The term of a clone that has never run, so that nobody has its lease. Each claim is higher. */
+#define DSTB_NO_WRITER		1
 /* The bitmap_seq of a disk that has no bitmap, or whose bitmap can't be read completely. */
 #define DSTB_NO_BITMAP_SEQ	((DSTB_COUNTER)~0ULL)
 /* So many bitmap sequence numbers are one bitmap epoch: see bitmap_seq.c. */

@@ -111,7 +111,8 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 	not dstctl volume assemble c /dev/sb /dev/later
 	dstctl volume recover c /dev/sb /dev/later --json | jq -e '.lost > 0'
 	equal disks "$(sum /dev/sb; sum /dev/later)" "$before"
-	again c /dev/sb /dev/sc
+	# A clone has had no primary, so it waits for no lease.
+	within 4 again c /dev/sb /dev/sc
 	got "$old" /dev/dst/c
 	put "$old" /dev/dst/c 1
 	got "$new" /dev/dst/v

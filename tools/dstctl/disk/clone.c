@@ -19,9 +19,6 @@
 #include "disk/disk.h"
 #include "lib/name.h"
 
-/* The term of a clone that has never run. Each claim is higher. */
-#define FIRST_TERM	1
-
 /**
  * struct cloning - a disk that becomes a clone
  * @path:	the disk
@@ -167,8 +164,8 @@ static void make_record(struct cloning *c)
 	struct dstb_record *record = &c->new.label.record;
 	u32 i, twin;
 
-	c->new.label.promised = FIRST_TERM;
-	record->gen = (struct dstb_gen) { FIRST_TERM, c->old.label.record.gen.index };
+	c->new.label.promised = DSTB_NO_WRITER;
+	record->gen = (struct dstb_gen) { DSTB_NO_WRITER, c->old.label.record.gen.index };
 	record->map_gen = record->gen;
 	for (i = 0; i < c->old.label.record.nr && !dstb_record_is_witness(&c->old.label.record, i);
 	     i++)
@@ -346,7 +343,7 @@ static int take_steps(struct cloning *c, int fd)
 	if (disk_read_super(c->path, &c->old) != DSTB_DISK_VALID)
 		return check_not_newer(c->path) ?:
 		       refuse("can't clone '%s': it has no valid DST superblock", c->path);
-	unused = c->old.label.promised == FIRST_TERM;
+	unused = c->old.label.promised == DSTB_NO_WRITER;
 	/* After an interruption, the other superblock may still be that of the origin. */
 	if (!strcmp(c->old.name, c->request->name) && (unused || fd < 0) &&
 	    (c->request->uuid ? !uuid_compare(c->uuid, c->old.volume) : unused))

@@ -363,6 +363,7 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 		.nodes = nodes, .twin = twin, .force = true, .shared_ms = shared_ms,
 	};
 	const char *lv = pool_lv(pool, name_snapshot(tags));
+	const char *copy = pool_lv(pool, copy_name(request.name, request.uuid));
 	/* A rollback only reads its clone. */
 	bool only_read = *json_text(tags, "rollback") || is_temporary_clone(tags);
 	uint64_t size = only_read ? 0 : json_number(snapshot, "size");
@@ -373,10 +374,11 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_object_set_new(tags, "family", json_string(family_of(snapshot)));
 	json_object_set(tags, "data_shards", json_object_get(snapshot, "data_shards"));
 	json_array_extend(command, tag_options(NULL, tags));
+	/* LVM needs ten times as long to rename an active LV. */
 	return check_no_holes(snapshot) || remove_unfinished(pool, request.name) ||
 	       check_promise(pool_json(pool), "this machine", size) ||
 	       provide_room(pool, pool_json(pool), size) ||
 	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||
-	       lvm(pool, WORDS("lvrename", lv,
-			       pool_lv(pool, copy_name(request.name, request.uuid))));
+	       lvm(pool, WORDS("lvchange", "-an", lv)) || lvm(pool, WORDS("lvrename", lv, copy)) ||
+	       lvm(pool, WORDS("lvchange", "-ay", copy));
 }
