@@ -19,7 +19,11 @@ side() {
 	drbdmeta --force "$1" v08 "${meta[@]:0:2}" create-md &> /dev/null
 	drbdsetup attach "$1" "$2" "${meta[0]}" "${meta[2]}" --resync-rate=1200M --c-plan-ahead=20 --c-max-rate=2000M --c-min-rate=0 \
 		--c-fill-target=64M ${gib:+--size=${gib}G}
-	drbdsetup connect "r$1" "ipv4:127.0.0.1:$((port + $1))" "ipv4:127.0.0.1:$((port + 1 - $1))" --protocol="$3" \
+	connect "$1" "$3"
+}
+# connect MINOR PROTOCOL
+connect() {
+	drbdsetup connect "r$1" "ipv4:127.0.0.1:$((port + $1))" "ipv4:127.0.0.1:$((port + 1 - $1))" --protocol="$2" \
 		--max-buffers=40000 --max-epoch-size=20000
 }
 both() { [ "$(grep -c "$1" /proc/drbd)" = 2 ]; }
@@ -38,6 +42,12 @@ mirror() {
 	drbdsetup primary 0
 }
 whole() { gib=$1 mirror "${@:2}"; }
+leave() { drbdsetup disconnect "ipv4:127.0.0.1:$((port + 1))" "ipv4:127.0.0.1:$port"; }
+resync() {
+	connect 1 C
+	poll=1 eventually both 'cs:Connected .*ds:Up[A-Za-z]*/Up'
+}
+come_back() { written_by sim1 resync; }
 distant() { mirror "$1" "$2" A; }
 # DRBD needs a local copy, too. That one is fast.
 single() {

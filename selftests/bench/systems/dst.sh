@@ -73,12 +73,18 @@ whole() {
 	create_unwritten mirror --size "$1G" "$2" "$url"
 	dev=/dev/dst/v
 }
+leave() { dstctl node suspend v 1 > /dev/null; }
+resync() {
+	dstctl node resume v 1
+	dstctl volume wait v --until in-sync --timeout 3600
+} > /dev/null
+come_back() { written_by sim1 resync; }
 is_written() { dstctl volume show v --json | jq -e '.written == .size' > /dev/null; }
 # Writing all of a large volume would take long here. Scattered writes let DST do that.
-# The table of terabytes does not fit into this machine. So such a volume gets its checksums only afterwards, and its summing pass
-# is paused. A write then causes the same requests for its page of the table as with a full one.
+# The table of terabytes takes minutes of CPU time. So unless $summed is set, such a volume gets its checksums only afterwards, and
+# its summing pass is paused. A write then causes the same requests for its page of the table as with a full one.
 make_written() {
-	local is_large=$(($(blockdev --getsize64 "$dev") >> 40 && ${#settings[@]} == 0))
+	local is_large=$(($(blockdev --getsize64 "$dev") >> 40 && ${#settings[@]} == 0 && !${summed:-0}))
 	((!is_large)) || dstctl volume set v --checksums off > /dev/null
 	load --rw=randwrite --bs=4k --zero_buffers --iodepth=32 --number_ios=7000
 	eventually is_written

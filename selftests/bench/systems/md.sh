@@ -8,7 +8,7 @@ modules raid1
 mirror() {
 	local disks=("$1") name
 	for name in "${@:2}"; do single "$name"; disks+=("$dev"); done
-	dev=/dev/md0
+	dev=/dev/md0 last=${disks[-1]}
 	MDADM_NO_UDEV=1 mdadm --create $dev --quiet --run --level=1 --raid-devices=$# --assume-clean --bitmap=internal \
 		--data-offset=1M ${gib:+--size=${gib}G} "${disks[@]}"
 	sleep 30    # until the bitmap is clear
@@ -30,6 +30,13 @@ array() {
 	echo 10000000 | tee /sys/block/md0/md/sync_speed_{min,max} > /dev/null
 }
 lose_last() { mdadm --quiet /dev/md0 --fail "$last"; }
+leave() { lose_last; }
+# That resync would take an hour of CPU time here. md copies each chunk that its bitmap has.
+come_back() {
+	local dirty
+	dirty=$(mdadm --examine-bitmap /dev/sim0 | sed -n 's/.* \([0-9]*\) dirty .*/\1/p')
+	got=$((dirty * $(< /sys/block/md0/md/bitmap/chunksize) >> 10))
+}
 replace_last() {
 	single "$1"
 	mdadm --quiet /dev/md0 --add "$dev"
