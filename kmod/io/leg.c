@@ -52,6 +52,9 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 		atomic64_inc(&leg->node->ep->stats.errors);
 	} else {
 		atomic64_inc(&leg->node->ep->stats.errors);
+		/* The cause may lie beside the write, as in the chunk of a thin disk. */
+		if (!io->flush && op_is_write(io->req.op) && io->intent.region)
+			dstb_missed_set(io->path->wi, io->req.region);
 		away = dstb_leg_failed(leg, status);
 		if (io->flush && dstb_node_flush_failed(leg->node))
 			dstb_write_intent_flush_failed(io->path->wi);

@@ -195,10 +195,15 @@ static bool failover_needs(const struct dstb_node *node, enum dstb_others others
 	return !dstb_core_keeps_data(set->core, lost, others, 1);
 }
 
+static u32 unheard_ms(const struct dstb_node *node)
+{
+	return dstb_node_is_up(node) ? dstb_endpoint_quiet_ms(node->ep) : lost_ms(node);
+}
+
 /*
- * Returns true if a node answers no PING, and a third machine has answered since requests wait. So
- * the fault is not the primary's. On a link that loses packets, TCP may pause for that long. An
- * operator who has set a grace time wants to wait for it.
+ * Returns true if a node answers no PING, and a witness on a third machine has answered since
+ * requests wait. So the fault is not the primary's, and the commit has a quorum. On a link that
+ * loses packets, TCP may pause for that long. An operator who has set a grace time wants it.
  */
 static bool is_gone(const struct dstb_node *node, const struct dstb_assess *figures)
 {
@@ -206,11 +211,11 @@ static bool is_gone(const struct dstb_node *node, const struct dstb_assess *figu
 	const struct dstb_node *other;
 	u32 i;
 
-	if (!(figures->flags & DSTB_ASSESS_UNREACHABLE) || !dstb_node_is_awaited(node) ||
-	    node->disk.here || dstb_watch_packet_loss(node) ||
+	if (unheard_ms(node) < QUIET_MS || !dstb_node_is_awaited(node) || node->disk.here ||
+	    dstb_watch_packet_loss(node) ||
 	    dstb_setting(node->set, DST_SET_GRACE_MS) != DST_GRACE_DEFAULT)
 		return false;
-	for (i = 0; i < node->set->nr_nodes; i++) {
+	for (i = node->set->nr_data; i < node->set->nr_nodes; i++) {
 		other = node->set->nodes[i];
 		if (!other->disk.here && other->disk.machine != node->disk.machine &&
 		    dstb_node_is_up(other) && dstb_endpoint_quiet_ms(other->ep) < since_ms)
@@ -342,11 +347,11 @@ static void give_up_slow(struct dstb_node *node)
 /* While requests wait for a node, the watch looks closely as soon as its PING is overdue. */
 static unsigned long next_look(const struct dstb_node *node)
 {
-	u32 quiet_ms = dstb_endpoint_quiet_ms(node->ep);
+	u32 ms = unheard_ms(node);
 
-	if (!waiting_ns(node) || !dstb_node_is_ready(node) || quiet_ms >= 2 * QUIET_MS)
+	if (!waiting_ns(node) || !dstb_node_is_awaited(node) || ms >= 2 * QUIET_MS)
 		return HZ;
-	return quiet_ms < QUIET_MS ? msecs_to_jiffies(QUIET_MS - quiet_ms) + 1 : HZ / 10;
+	return ms < QUIET_MS ? msecs_to_jiffies(QUIET_MS - ms) + 1 : HZ / 10;
 }
 
 /**

@@ -113,7 +113,9 @@ static int begin_partial(struct dstb_node *node)
 	node->sync.sectors = 0;
 	node->sync.done = 0;
 	node->sync.began_at = jiffies;
-	return dstb_bitmap_merge(wi, node, DSTB_MERGE_STALE_UNLESS_LACKED);
+	/* Its resync begins while it serves, so the pieces must count for it before. */
+	return dstb_bitmap_merge(wi, node, DSTB_MERGE_STALE_UNLESS_LACKED) ?:
+	       dstb_missed_track(wi, node, false);
 }
 
 /* A node that has missed no write may have missed sums. */

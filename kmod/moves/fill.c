@@ -17,8 +17,10 @@
 #define MIN_AHEAD	(SZ_4M >> SECTOR_SHIFT)		/* zeroed ahead of a sequential writer */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)
 #define FREE_AHEAD	(SZ_64M >> SECTOR_SHIFT)	/* at once, if zeroes take no room */
+#define MIN_SLOW_RUN	(SZ_16M >> SECTOR_SHIFT)	/* written, before slow zeroes go ahead */
 #define MAX_CODED	(SZ_32M >> SECTOR_SHIFT)	/* of a stream with parity, in one batch */
 #define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* time allowed for zeroing ahead */
+#define SLOW_AHEAD_NS	(250 * NSEC_PER_MSEC)		/* the same, if a holder emulates zeroes */
 
 static struct dstb_extent_locks *extent_locks_of(const struct dstb_fill *fill)
 {
@@ -269,7 +271,8 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 subextents, u64 least,
 	u64 more = min(max(run / 2, least), most);
 	struct dstb_span span;
 
-	if (!run || fill->sectors >= budget || extent < dstb_journal_extents(geo))
+	if (!run || (fill->slow && run * geo->columns < MIN_SLOW_RUN) || fill->sectors >= budget ||
+	    extent < dstb_journal_extents(geo))
 		return;
 	dstb_span_init(&span, geo, stripe + __ffs(subextents) * step,
 		       stripe + (fls(subextents) + (more >> shift)) * step);
@@ -279,8 +282,8 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 subextents, u64 least,
 
 static void look_ahead_all(struct dstb_fill *fill)
 {
-	u64 budget = fill->sectors + (fill->slow ? MAX_SLOW : min(fill->ahead, MAX_AHEAD));
-	u64 least = least_ahead(fill->members->set);
+	u64 budget = fill->sectors + min(fill->slow ? fill->slow_ahead : fill->ahead, MAX_AHEAD);
+	u64 least = fill->slow ? 0 : least_ahead(fill->members->set);
 	u32 wanted[DSTB_MAX_FILLS], i;
 
 	memcpy(wanted, fill->subextents, sizeof(wanted));
@@ -288,7 +291,10 @@ static void look_ahead_all(struct dstb_fill *fill)
 		look_ahead(fill, i, wanted[i], least, budget);
 }
 
-/* A command for zeroes may be as slow as a write. Zeroing ahead takes no longer than a commit. */
+/*
+ * A command for zeroes may be as slow as a write. Zeroing ahead takes no longer than a commit,
+ * unless a commit for each few MiB would cost a stream most of its rate.
+ */
 static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 {
 	const struct dstb_extent *first = &fill->switches[0].to;
@@ -302,9 +308,13 @@ static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 		trip_ns = max(trip_ns, READ_ONCE(ep->timing.best_trip_ns));
 	}
 	zeroing_ns -= min(zeroing_ns, trip_ns);
-	commit_ns = clamp_t(u64, commit_ns, AHEAD_NS, NSEC_PER_SEC);
-	WRITE_ONCE(fill->ahead, clamp_t(u64, div64_u64(sectors * commit_ns, zeroing_ns ?: 1),
-					MIN_AHEAD, max_t(u64, 4 * sectors, FREE_AHEAD)));
+	commit_ns = clamp_t(u64, commit_ns, fill->slow ? SLOW_AHEAD_NS : AHEAD_NS, NSEC_PER_SEC);
+	sectors = clamp_t(u64, div64_u64(sectors * commit_ns, zeroing_ns ?: 1), MIN_AHEAD,
+			  max_t(u64, 4 * sectors, FREE_AHEAD));
+	if (fill->slow)
+		fill->slow_ahead = sectors;
+	else
+		WRITE_ONCE(fill->ahead, sectors);
 }
 
 static bool has_extent(const struct dstb_fill *worker, u32 extent)
@@ -607,7 +617,7 @@ static void fill_batch(struct dstb_fill *fill)
 	fill->plenty = may_carry_data(fill) && dstb_first_write_data_is_plenty(fill);
 	if (fill->committed)
 		unlock_switched(fill);
-	if (!fill->slow && !fill->payload)
+	if (!fill->payload)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
 	dstb_first_write_data_end(fill->payload, all && fill->committed && has_enough_copies(fill));
 	dstb_io_kick_held(fill->members->path);
@@ -679,6 +689,7 @@ void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members, u32 ro
 {
 	fill->members = members;
 	fill->ahead = MIN_AHEAD;
+	fill->slow_ahead = MIN_AHEAD;
 	fill->deadline.missed = deadline_missed;
 	fill->erase.set = members->set;
 	fill->room = room;

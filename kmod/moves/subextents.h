@@ -57,6 +57,7 @@ struct dstb_erase {
  * @deadline:	of its present step
  * @payload:	the writes that it carries, or NULL
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
+ * @slow_ahead:	the same for a batch that is @slow
  * @turn:	extents that it has taken since its last batch that was not full
  * @plenty:	dstb_first_write_data_is_plenty() at the end of its last batch of first writes
  * @baseline:	from before the batch
@@ -88,6 +89,7 @@ struct dstb_fill {
 	struct dstb_deadline deadline;
 	struct dstb_first_write_data *payload;
 	u32 ahead;
+	u32 slow_ahead;
 	u32 turn;
 	u8 plenty;
 	struct dstb_baseline baseline;

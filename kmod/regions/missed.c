@@ -46,7 +46,10 @@ void dstb_missed_write(struct dstb_write_intent *wi, u64 address, u32 nr_sectors
 		atomic64_or(pieces, known);
 }
 
-/* Like dstb_missed_begin(), for any change to a region. It is locked, or this is the meta_wq. */
+/*
+ * Like dstb_missed_begin(), for any change to a region. No cleaning pass may end meanwhile: the
+ * region is locked or has a write, or this is the meta_wq.
+ */
 void dstb_missed_set(struct dstb_write_intent *wi, u32 nr)
 {
 	atomic64_set(&wi->pieces[nr], DSTB_ALL_PIECES);
@@ -150,7 +153,10 @@ bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *nod
  */
 static bool needs_pieces(const struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr)
 {
-	return node->sync.missed && test_bit(nr, node->sync.missed) &&
+	/* A resize may have found no memory to track it. */
+	if (!node->sync.missed)
+		return dstb_node_is_ready(node);
+	return test_bit(nr, node->sync.missed) &&
 	       (test_bit(nr, wi->bits) ||
 		(!dstb_node_is_write_behind(node) && dstb_region_is_on(wi, nr, node)));
 }

@@ -79,6 +79,7 @@ static int write_leg(struct dstb_copier *copier, struct region *region, u32 leg)
 	if (!dstb_run_write(copier, copier->place.legs[leg], data, DSTB_WRITE_RESYNC))
 		return 0;
 	set_bit(node->index, region->missed);
+	dstb_missed_set(copier->sync->wi, copier->nr); /* as after any write that has failed */
 	return region->unclean ? -EAGAIN : 0;
 }
 

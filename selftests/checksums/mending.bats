@@ -142,10 +142,13 @@ read_mends() {
 	volume_is v lost 0
 }
 
+# misses_region: block 301 changes, and the rest of its MiB is written again
+misses_region() { both 301 && dd if="$old" of=/dev/dst/v bs=1M skip=1 seek=1 count=1 oflag=direct status=none; }
+
 @test "a resync does not overwrite the outdated copy that has a block right" {
 	made pair
 	dstctl node suspend v 1
-	both 301
+	misses_region
 	harm 300 0
 	dstctl node resume v 1
 	in_sync v
@@ -159,7 +162,7 @@ read_mends() {
 @test "a resync mends damage on its target, which then has the sums that it has missed" {
 	made pair
 	dstctl node suspend v 1
-	both 301
+	misses_region
 	harm 300 1
 	dstctl node resume v 1
 	in_sync v

@@ -169,6 +169,7 @@ takes() {
 	size=160 cluster --shared
 	written() { on a volume show v --json | jq '.written / 1048576'; }
 	dd if=/dev/urandom of="$(device b)" bs=1M count=150 oflag=direct status=none
+	blkdiscard -f -o 150M "$(device b)"    # what DST has zeroed ahead
 	blkdiscard -f -o 3M -l 137M "$(device b)"
 	equal written "$(written)" 13
 	blkdiscard -f -l 3M "$(device a)"

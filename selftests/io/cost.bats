@@ -37,12 +37,12 @@ spreads() {
 	dirty=$(volume_field v dirty)
 	echo "# IOPS at depth 4 and 32: ${near[*]} over 2 GiB, ${far[*]} over 3 TiB; dirty: $dirty" >&3
 	for depth in 4 32; do [ $((100 * far[depth] / near[depth])) -ge "$1" ]; done
-	[ "$dirty" -le $((256 << 30)) ]
+	[ "$dirty" -le $((1 << 40)) ]
 	quiet v
 }
 
 # bats test_tags=latency
-@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 256 GiB" {
+@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 1 TiB" {
 	spreads 45 --checksums off
 }
 

@@ -166,7 +166,7 @@ heat() {
 	dstctl export remove e --force
 	scatter 1500 --offset=8G
 	between dirty "$(mib_of dirty)" 8000 10000
-	between missed $(($(node_field v 1 dirty) >> 20)) 1300 2700
+	between missed $(($(node_field v 1 dirty) >> 20)) 5 100
 }
 
 @test "a node that is shut down keeps no hot bits, so it gets little even after a restart of the primary" {

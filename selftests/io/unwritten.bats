@@ -312,7 +312,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	discarding
 	wait "$eraser"
 	sleep 15
-	equal missed "$(node_field v 1 dirty)" $((2 << 20))
+	equal missed "$(node_field v 1 dirty)" $((1 << 20))
 	dstctl node resume v 1
 	quiet v
 	writes $((5 << 20))

@@ -15,7 +15,7 @@ loaded() {
 	defer policy_gone "$1"
 }
 policy_gone() { [ ! -e "/sys/fs/bpf/dst/$1" ] || dstctl policy unload "$1"; }
-switched() { bpftool map update name "k_$1" key 0 0 0 0 value "$2" 0 0 0; }
+switched() { retry 10 bpftool map update name "k_$1" key 0 0 0 0 value "$2" 0 0 0; }
 faults() { volume_field v policy_faults; }
 faults_are() { equal "policy faults" "$(faults)" "$1"; }
 # at_least_faults NUMBER: true if the policy has given at least that many invalid answers

@@ -47,7 +47,7 @@ behind() {
 # lose [CACHE]: like behind, but then both nodes are in sync, and the sectors 800 to 807 are lost
 lose() {
 	behind "$@"
-	zero 0
+	changes 0
 	spoil 0 800 8
 	dstctl node resume v 1
 	in_sync v 90
@@ -55,6 +55,8 @@ lose() {
 }
 # zero SECTOR: writes this sector of v
 zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag=direct status=none; }
+# changes SECTOR: the same, and the resync must copy all of the first MiB
+changes() { dd if="$old" of=/dev/dst/v bs=1M count=1 oflag=direct status=none && zero "$1"; }
 
 @test "a resync passes a bad sector, which fails reads on each copy until it is written" {
 	rebuild 2051 2
@@ -106,7 +108,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 # A cache can have the metadata of a disk that is dead.
 @test "a disk that can read nothing of a MiB, and fails all writes, loses no sector" {
 	behind
-	zero 0
+	changes 0
 	spoil 0 0 2048
 	dstctl node resume v 1
 	sleep 10
@@ -137,7 +139,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 
 @test "the search for bad sectors on a slow disk lets writes through, and ends" {
 	behind
-	zero 0
+	changes 0
 	spoil 0 8 512
 	sim 0 delay 50000 50000
 	dstctl node resume v 1
@@ -165,7 +167,7 @@ scattered() {
 	volume_is v lost $((1024 * 512))
 	node_is v 1 state syncing
 	status_says "That list is full"
-	zero 64
+	changes 64
 	in_sync v
 	volume_is v lost $((1024 * 512))
 	stop v
@@ -188,7 +190,7 @@ scattered() {
 
 @test "lost sectors on a disk with slow errors do not hold up other work" {
 	behind
-	zero 0
+	changes 0
 	spoil 0 800 1024
 	dstctl node resume v 1
 	in_sync v 120
@@ -216,7 +218,7 @@ scattered() {
 
 @test "a last copy with a bad sector is not down, but one that fails its heartbeats is" {
 	behind
-	zero 0
+	changes 0
 	spoil 0 800 8
 	dstctl node resume v 1
 	sleep 20
@@ -276,7 +278,7 @@ scattered() {
 
 @test "all lost sectors are listed, and a scrub does not hide them" {
 	checksums=off behind
-	zero 0
+	changes 0
 	spoil 0 60 10
 	spoil 0 1001 1
 	dstctl node resume v 1

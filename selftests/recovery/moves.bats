@@ -233,7 +233,8 @@ crash() {
 	volume v --policy mirror --size 15T --max-size 16T "$(loop_disk a 16000G)" "$(loop_disk b 16000G)" "$(loop_disk c 16000G)"
 	echo "# 15 TiB with three copies, in the smallest extents: $(vmalloced) KiB" >&3
 	[ "$(vmalloced)" -gt 16384 ]
-	[ "$(vmalloced)" -le 65536 ]
+	# The pieces of its regions take 30 MiB of this.
+	[ "$(vmalloced)" -le $((65536 + 30 * 1024)) ]
 	writes $((14 << 40))
 	stop v
 }

@@ -503,7 +503,7 @@ renew() {
 	for block in 0 $((29 * 256)) $((31 * 256)); do rewrite $block; done
 	dstctl node resume v 1
 	sleep 120
-	node_is v 1 dirty $((1 << 20))
+	node_is v 1 dirty 4096
 	status_says "too many places"
 	equal list "$(dstctl map v | grep ^waits)" "waits    sectors $((29 * 2048)) to $((30 * 2048 - 1))"
 	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait || :

@@ -165,7 +165,7 @@ export real_size=1
 	before=$(sectors_written /dev/b)
 	writes $((3 << 20))
 	writes $((40 << 20))
-	equal missed "$(node_field v 1 dirty)" 8192
+	equal missed "$(node_field v 1 dirty)" $((2 << 20))
 	remote b /dev/b
 	in_sync v
 	[ $(($(sectors_written /dev/b) - before)) -le $((2 * 2048 + 2048)) ]
