@@ -167,7 +167,7 @@ scattered() {
 	volume_is v lost $((1024 * 512))
 	node_is v 1 state syncing
 	status_says "That list is full"
-	changes 64
+	zero 64
 	in_sync v
 	volume_is v lost $((1024 * 512))
 	stop v
