@@ -439,7 +439,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       put_flag(skb, DST_A_NODE_SLOW, seems_slow(node)) ?:
 	       put_flag(skb, DST_A_NODE_OVERWRITTEN, READ_ONCE(node->disk.overwritten)) ?:
 	       put_flag(skb, DST_A_NODE_SLOW_SECTORS, READ_ONCE(node->ep->patient)) ?:
-	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_watch_packet_loss(node)) ?:
+	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_endpoint_packet_loss(node->ep)) ?:
 	       put_flag(skb, DST_A_NODE_WANTS_REPLACEMENT, dstb_node_wants_replacement(node)) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;

@@ -92,3 +92,15 @@ u32 dstb_endpoint_quiet_ms(const struct dstb_endpoint *ep)
 	guard(rcu)();
 	return ops->silence ? jiffies_to_msecs(ops->silence(ep)) : 0;
 }
+
+/* Returns the percentage of packets that the link of an endpoint has lately lost. Any context. */
+u32 dstb_endpoint_packet_loss(const struct dstb_endpoint *ep)
+{
+	const struct dstb_endpoint_ops *ops = READ_ONCE(ep->ops);
+	struct dstb_report report = {};
+
+	guard(rcu)();
+	if (ops->report)
+		ops->report(ep, false, &report);
+	return report.packet_loss;
+}

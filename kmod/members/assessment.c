@@ -212,7 +212,7 @@ static bool is_gone(const struct dstb_node *node, const struct dstb_assess *figu
 	u32 i;
 
 	if (unheard_ms(node) < QUIET_MS || !dstb_node_is_awaited(node) || node->disk.here ||
-	    dstb_watch_packet_loss(node) ||
+	    dstb_endpoint_packet_loss(node->ep) ||
 	    dstb_setting(node->set, DST_SET_GRACE_MS) != DST_GRACE_DEFAULT)
 		return false;
 	for (i = node->set->nr_data; i < node->set->nr_nodes; i++) {

@@ -447,7 +447,6 @@ void dstb_write_behind_link_up(struct dstb_node *node);
 void dstb_lease_renew(struct dstb_members *members);
 void dstb_lease_wait(void);
 bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time);
-u32 dstb_watch_packet_loss(const struct dstb_node *node);
 struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set);
 void dstb_watch_work_fn(struct work_struct *work);
 

@@ -102,13 +102,6 @@ static struct dstb_report report_of(const struct dstb_node *node)
 	return report;
 }
 
-/* Returns the percentage of packets that the link of a node has lately lost. Any context. */
-u32 dstb_watch_packet_loss(const struct dstb_node *node)
-{
-	guard(rcu)();
-	return report_of(node).packet_loss;
-}
-
 /* Returns what the standbys say: the most that are ready, all notes, the oldest release. */
 struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 {

@@ -28,7 +28,7 @@
  * @sectors:	of these writes
  * @first:	for each extent of the batch, its first element of @data
  * @nr:		length of @data
- * @data:	for each subextent of the batch, its new contents, shard after shard; NULL for zeroes
+ * @data:	for each subextent of the batch, all its shards; NULL for zeroes
  */
 struct dstb_first_write_data {
 	const struct dstb_fill *fill;

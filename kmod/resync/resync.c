@@ -131,8 +131,8 @@ static u32 cut_run(const struct dstb_copy *copy, u64 address, u32 nr_sectors, bo
 		nr_sectors = dstb_pieces_measure(copy->sync->wi->shift, region->pieces, address,
 						 nr_sectors, skip);
 		/* A single holder is read only for its sums. */
-		*skip = *skip ||
-			(!region->unclean && !dstb_sync_next_run(copy->sync, &address, address + 1));
+		if (!*skip && !region->unclean)
+			*skip = !dstb_sync_next_run(copy->sync, &address, address + 1);
 		return nr_sectors;
 	}
 	nr_sectors = min(nr_sectors, dstb_stripes_alike(copy->sync->wi, address));

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
-# A backup streams into a new volume with 4+2. The disks, the link and md are those of `parity-io`. The link allows 797 MB/s.
+# A backup streams into a new volume with 4+2. The disks, the link and md are those of `parity-io`. The link allows 797 MB/s. The
+# goal is 700 MB/s without checksums, and 85 % of that with them.
 # systems: dst dst-off md
 wire 200 10
 n=0
@@ -17,5 +18,5 @@ stream() {
 	down
 	rmdir "${disks[@]/#\/dev//sys/kernel/config/nullb}"
 }
-stream "through the page cache" 700 --direct=0 --ioengine=psync
+stream "through the page cache" 595 --direct=0 --ioengine=psync
 for depth in 1 4 16; do stream "direct, depth $depth" "" --iodepth=$depth; done

@@ -70,8 +70,8 @@ enum which {
  * @folder:	in debugfs
  * @lock:	protects what follows
  * @sectors:	size
- * @data:	the sectors, each an allocation of 512 bytes, ZEROES, STALE or from by_model(); none:
- *		zeroes. A chunk that is allocated has all its sectors here
+ * @data:	the sectors, each an allocation of 512 bytes, ZEROES, STALE or from by_model();
+ *		none: zeroes. A chunk that is allocated has all its sectors here
  * @model:	the number of the last model that it has made, or 0
  * @durable:	of each sector that was written and not flushed: what it was before, or ZEROES
  * @saved:	the sectors as they were remembered
