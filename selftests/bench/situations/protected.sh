@@ -9,7 +9,8 @@
 
 # protect N: makes /dev/mapper/sumN of /dev/simN. The discard gives each block a valid tag
 protect() {
-	table "sum$1" "0 $((101 << 21)) integrity /dev/sim$1 0 4 $integrity 3 internal_hash:crc32c block_size:4096 allow_discards"
+	local options=(internal_hash:crc32c block_size:4096 buffer_sectors:8 fix_padding allow_discards)
+	table "sum$1" "0 $((101 << 21)) integrity /dev/sim$1 0 4 $integrity ${#options[@]} ${options[*]}"
 	blkdiscard --force "/dev/mapper/sum$1" 2> /dev/null
 }
 # rate LABEL VALUE UNIT

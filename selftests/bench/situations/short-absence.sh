@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # A mirror on the NVMe disks of `first-hour` takes 500 random writes of 4 KiB a second. After 20 s, its remote disk is away for a
 # minute, and misses 117 MiB. A figure is what that disk writes until it is in sync again, with metadata. For md it is what the bitmap
-# has. The goal is twice what was missed.
+# has. Without checksums, the goal is twice what was missed. With them it is that divided by 85 %.
 # systems: dst dst-off md drbd
 # shellcheck source=selftests/bench/guest/ssds.sh
 . /x/bench/guest/ssds.sh
@@ -16,7 +16,7 @@ for size in 100:100G 2048:2T; do
 	random_for 8 60 --rate_iops=500
 	sleep 10
 	took come_back
-	figure "${size#*:}: the resync" $((got >> 10)) MiB '<=' 234
+	figure "${size#*:}: the resync" $((got >> 10)) MiB '<=' 275
 	[ "$system" = md ] || figure "${size#*:}: its time" "$us" us
 	down
 done
