@@ -303,13 +303,20 @@ def default_delay(cluster: Cluster) -> None:
 
 
 def two_die(cluster: Cluster) -> None:
-    """They are two of the five machines of the first site. The first one keeps only a node that must not heal."""
-    by_kind = {kind: volume for volume, kind in cluster.kinds.items()}
-    for first in True, False:
-        cluster.await_rest()
-        cluster.lost.append(cluster.dice.choice(list(by_kind["pinned" if first else "pair"].roles)))
-        cut_power(cluster.lost[-1:], 100)
-        cluster.pause(OVERDUE if first else 30)
+    """They are two of the five machines of the first site. The first one keeps only a node that must not heal.
+
+    If nothing was healed away from it, DST knows that only while that volume runs. Without a quorum there, it is an outage.
+    """
+    pair, pinned = (next(each for each in volumes if cluster.kinds[each] == kind) for kind in ("pair", "pinned"))
+    cluster.await_rest()
+    cluster.lost.append(cluster.dice.choice(list(pinned.roles)))
+    spared = [] if cluster.lost[-1] in pair.roles else list(pinned.roles)
+    cut_power(cluster.lost[-1:], 100)
+    cluster.pause(OVERDUE)
+    cluster.await_rest()
+    cluster.lost.append(cluster.dice.choice([m for m in pair.roles if m not in spared]))
+    cut_power(cluster.lost[-1:], 100)
+    cluster.pause(30)
 
 
 def outage(cluster: Cluster) -> None:
