@@ -202,8 +202,8 @@ static u32 unheard_ms(const struct dstb_node *node)
 
 /*
  * Returns true if a node answers no PING, and a witness on a third machine has answered since
- * requests wait. So the fault is not the primary's, and the commit has a quorum. On a link that
- * loses packets, TCP may pause for that long. An operator who has set a grace time wants it.
+ * requests began to wait. Then the primary's own link works, and the commit has a quorum. Silence
+ * proves nothing on a link that loses packets. An operator can turn this off with --grace.
  */
 static bool is_gone(const struct dstb_node *node, const struct dstb_assess *figures)
 {

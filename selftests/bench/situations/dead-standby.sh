@@ -10,12 +10,13 @@ worst=0
 for after in 1.1 1.35 1.6 1.85; do
 	ssds NVMe 3
 	pooled 1 /dev/sim{0,1}
+	ports=$port-$((port + 1))    # each side of DRBD listens on one
 	timed "$dev" 20 write fsync pause=50
 	{
 		sleep $after
 		far nft -f - <<< "table inet t {
-			chain in { type filter hook input priority 0; ip daddr $there drop; tcp dport $port drop; }
-			chain out { type filter hook output priority 0; ip saddr $there drop; tcp sport $port drop; }
+			chain in { type filter hook input priority 0; ip daddr $there drop; tcp dport $ports drop; }
+			chain out { type filter hook output priority 0; ip saddr $there drop; tcp sport $ports drop; }
 		}"
 	} &
 	timed "$dev" 100 write fsync pause=50

@@ -374,7 +374,7 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_object_set_new(tags, "family", json_string(family_of(snapshot)));
 	json_object_set(tags, "data_shards", json_object_get(snapshot, "data_shards"));
 	json_array_extend(command, tag_options(NULL, tags));
-	/* LVM needs ten times as long to rename an active LV. */
+	/* LVM renames an inactive LV much faster. */
 	return check_no_holes(snapshot) || remove_unfinished(pool, request.name) ||
 	       check_promise(pool_json(pool), "this machine", size) ||
 	       provide_room(pool, pool_json(pool), size) ||
