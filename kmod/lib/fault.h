@@ -66,7 +66,7 @@ extern struct dstb_faults dstb_target_faults;
  */
 extern bool dstb_fault_machines;
 
-/* Background zeroing begins, and words of the bitmap become hot, under the lightest load. */
+/* The lightest load starts the background zeroing, makes bits hot, and is first-write data. */
 extern bool dstb_fault_eager;
 
 /* The block layer lets unaligned buffers pass to new devices, as Linux 6.18 to 7.1 do. */

@@ -205,12 +205,13 @@ struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill 
 {
 	const struct dstb_geometry *geo = &fill->members->set->map.geo;
 	u64 size = fill->sectors * dstb_holders_needed(geo);
+	u64 least = dstb_fault_eager ? 1 : max_t(u64, MIN_SECTORS, size / 2);
 	u32 nr = fill->sectors >> dstb_subextent_shift(geo), i;
 	struct dstb_first_write_data *payload;
 	struct bio *bio;
 	bool ok;
 
-	if (size < MIN_SECTORS || size > MAX_SECTORS || any_write_behind(fill))
+	if (size < least || size > MAX_SECTORS || any_write_behind(fill))
 		return NULL;
 	payload = kzalloc(struct_size(payload, data, nr), GFP_FIRST_WRITE_DATA);
 	if (!payload)
@@ -219,7 +220,7 @@ struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill 
 	for (i = 0; i < fill->nr; payload->nr += hweight32(fill->subextents[i++]))
 		payload->first[i] = payload->nr;
 	payload->sectors = take_writes(payload);
-	ok = payload->sectors >= MIN_SECTORS && payload->sectors >= size / 2;
+	ok = payload->sectors >= least;
 	bio_list_for_each(bio, &payload->bios)
 		ok = ok && (bio_op(bio) == REQ_OP_WRITE_ZEROES || copy_bio(payload, bio));
 	if (ok && dstb_has_parity(geo))

@@ -102,7 +102,7 @@ int main(int argc, char **argv)
 	kernel_listen(complaints);
 	parity_init(seed);
 	prepare();
-	say("seed %llu%s", seed, is_eager(seed) ? ", with hot bits and background zeroing" : "");
+	say("seed %llu%s", seed, is_eager(seed) ? ", with the paths of heavy loads" : "");
 	checksums_draw(seed);
 	key_draw(seed);
 	if (put("/sys/kernel/debug/dst/eager", "%d", is_eager(seed)))

@@ -120,7 +120,7 @@ const struct model *model_draw(u64 *random);
 void model_apply(const struct model *model, unsigned int disk);
 bool model_may_fill(const struct model *model);
 
-/* The lightest load makes words of the bitmap hot, and starts the background zeroing. */
+/* The lightest load takes the paths of a heavy one: dstb_fault_eager in kmod/lib/fault.h. */
 static inline bool is_eager(u64 seed)
 {
 	return seed >= FIRST_RACK_SEED && seed / 2 % 2;
