@@ -24,7 +24,7 @@
 
 /*
  * Returns the bytes that a leg takes of the window. Discards and write-zeroes carry no data, but
- * can be slow. They count as the largest request, so that only a few are in flight.
+ * can be slow. They count as the largest request, so that a slow disk gets only a few at a time.
  */
 u32 dstb_pace_window(const struct dstb_pace *pace, const struct dstb_leg *leg)
 {
@@ -101,7 +101,7 @@ bool dstb_pace_end(struct dstb_pace *pace, const struct dstb_leg *leg, u64 rtt_n
 
 	WRITE_ONCE(pace->nr, pace->nr - 1);
 	io_class->used -= dstb_pace_window(pace, leg);
-	io_class->ended += dstb_leg_bytes(leg);
+	io_class->ended += dstb_leg_bytes(leg) ?: pace->erase_bytes;
 	if (io_class->ended < io_class->limit)
 		return false;
 	took = ktime_get_ns() - io_class->began_ns;

@@ -515,13 +515,23 @@ static void rx_check_end(struct dstb_conn *conn)
 		dstb_conn_fail(conn, "closed by the peer");
 }
 
+/*
+ * TLS leaves a part of a record in the socket, so TCP delays its ACK. After a pause or a loss, the
+ * peer's congestion window is smaller than a record, and the rest would wait for 40 ms.
+ */
+static bool rx_owes_ack(const struct dstb_conn *conn, const struct sock *sk)
+{
+	return conn->rx_mode == DSTB_RX_TLS && inet_csk_ack_scheduled(sk) &&
+	       tcp_sk(sk)->rcv_nxt - tcp_sk(sk)->rcv_wup > inet_csk(sk)->icsk_ack.rcv_mss;
+}
+
 static void rx_work_fn(struct work_struct *work)
 {
 	struct dstb_conn *conn = container_of(work, struct dstb_conn, rx_work);
 	struct sock *sk = conn->sock->sk;
 	unsigned int noio = memalloc_noio_save();
+	bool more, owes_ack;
 	int tx_error;
-	bool more;
 
 	if (conn->rx_mode != DSTB_RX_RECVMSG)
 		lock_sock(sk);
@@ -535,7 +545,10 @@ static void rx_work_fn(struct work_struct *work)
 	if (conn->rx_mode != DSTB_RX_RECVMSG) {
 		if (!more && !conn->rx_paused)
 			rx_check_end(conn);
+		owes_ack = !more && rx_may_go(conn) && rx_owes_ack(conn, sk);
 		release_sock(sk);
+		if (owes_ack)
+			tcp_sock_set_quickack(sk, 2); /* an even value: only this once */
 	}
 	memalloc_noio_restore(noio);
 	if (more)

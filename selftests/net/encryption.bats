@@ -34,6 +34,21 @@ debug() {
 	status_says "link to $far: encrypted"
 }
 
+# bats test_tags=latency
+@test "a request after a pause does not wait for a delayed ACK" {
+	local kind us
+	[ "${DST_KERNEL-}" = uml ] || skip "it measures time, so it needs virtual time"
+	keyed_pair
+	make_written /dev/dst/v
+	quiet v
+	for kind in write read; do
+		[ $kind = write ] || dstctl node suspend v 0
+		us=$(fio --name=pauses --filename=/dev/dst/v --direct=1 --rw=$kind --bs=64k --number_ios=10 --thinktime=1500ms \
+			--output-format=json | jq ".jobs[0].$kind.lat_ns.max / 1000 | floor")
+		((us < 20000)) || equal "the slowest $kind" "$us us" "less than 20 ms"
+	done
+}
+
 @test "the last message of a session arrives, although a reset follows it" {
 	local n
 	keyed_pair

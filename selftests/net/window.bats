@@ -59,6 +59,12 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 	at_least "MB/s" "$(rate read --ramp_time=0)" 75
 }
 
+@test "zeroes fill a long link too" {
+	distant 5 10gbit
+	# Four requests at a time would need 2.5 s.
+	within 1 blkdiscard --zeroout --force /dev/dst/v
+}
+
 @test "without free memory the target serves all connections of a session from its reserve" {
 	policies linear
 	far

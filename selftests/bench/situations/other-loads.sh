@@ -32,6 +32,8 @@ rate "random writes of 4 KiB that begin at any sector, depth 32" --rw=randwrite 
 rate "writes to the same 4 KiB, depth 32" --rw=write --bs=4k --size=4k --iodepth=32
 rate "sequential writes of 512 bytes, depth 32" --rw=write --bs=512 --iodepth=32
 rate "16 threads that each write and fsync" --ioengine=psync --rw=randwrite --bs=8k --fsync=1 --numjobs=16 --group_reporting
+load --zero_buffers --rw=write --bs=64k --number_ios=10 --thinktime=2s
+figure "a write of 64 KiB after a pause of 2 s, the slowest of 10" "$p99" us
 stream "8 streams of 128 KiB" --rw=write --bs=128k --numjobs=8 --group_reporting --size=32M --offset_increment=1G
 stream "a stream of writes of 16 MiB" --rw=write --bs=16M --size=256M
 stream "a stream of reads of 128 KiB" --rw=read --bs=128k --size=128M --offset=9G
