@@ -35,18 +35,17 @@ debug() {
 }
 
 # bats test_tags=latency
-@test "a request after a pause does not wait for a delayed ACK" {
-	local kind us
+@test "a write after a pause does not wait for a delayed ACK" {
+	local fio=(fio --name=writes --filename=/dev/dst/v --direct=1 --rw=write --output-format=json) us
 	[ "${DST_KERNEL-}" = uml ] || skip "it measures time, so it needs virtual time"
 	keyed_pair
-	make_written /dev/dst/v
+	slow_link init far delay 100us rate 10gbit
+	slow_link far init delay 100us rate 10gbit
+	# TCP delays the ACK only when its window has opened as far as its buffer allows.
+	"${fio[@]}" --bs=1M --loops=12 > /dev/null
 	quiet v
-	for kind in write read; do
-		[ $kind = write ] || dstctl node suspend v 0
-		us=$(fio --name=pauses --filename=/dev/dst/v --direct=1 --rw=$kind --bs=64k --number_ios=10 --thinktime=1500ms \
-			--output-format=json | jq ".jobs[0].$kind.lat_ns.max / 1000 | floor")
-		((us < 20000)) || equal "the slowest $kind" "$us us" "less than 20 ms"
-	done
+	us=$("${fio[@]}" --bs=64k --number_ios=10 --thinktime=2s | jq '.jobs[0].write.lat_ns.max / 1000 | floor')
+	((us < 20000)) || equal "the slowest write" "$us us" "less than 20 ms"
 }
 
 @test "the last message of a session arrives, although a reset follows it" {

@@ -60,7 +60,16 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 }
 
 @test "zeroes fill a long link too" {
-	distant 5 10gbit
+	requires module simdisk
+	modprobe simdisk
+	echo "0 add $((1 << 21)) 0" > /sys/module/simdisk/parameters/command
+	defer eval 'echo "0 remove" > /sys/module/simdisk/parameters/command'
+	policies linear
+	far
+	remote b /dev/sim0
+	volume v --policy linear "dst://$far/b"
+	slow_link init far delay 10ms
+	sleep 2    # until a PING has measured that
 	# Four requests at a time would need 2.5 s.
 	within 1 blkdiscard --zeroout --force /dev/dst/v
 }
