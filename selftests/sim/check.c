@@ -366,9 +366,9 @@ static bool accept_loss(void)
 	return true;
 }
 
-static void check_history(void)
+/* Ends the loads. Returns as accept_loss(). */
+bool check_has_lost_data(void)
 {
-	static const char *log = HISTORY_LOG;
 	static char device[32];
 	unsigned int m;
 
@@ -377,7 +377,14 @@ static void check_history(void)
 	snprintf(device, sizeof(device), "%s", volume_device(&volume.status));
 	opt.device = device;
 	check_sync(device);
-	if (accept_loss())
+	return accept_loss();
+}
+
+static void check_history(void)
+{
+	static const char *log = HISTORY_LOG;
+
+	if (check_has_lost_data())
 		return;
 	opt.flushed = history_is_flushed_only();
 	if (!has_writes() || (opt.flushed && !log_has('G'))) {

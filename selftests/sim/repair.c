@@ -166,6 +166,8 @@ void repair_pass(void)
 	/* A node that may have the last version of lost sectors stays until they are written. */
 	if (ended && status->leaving && status->info.lost) {
 		last = now();
+		if (oracle_may_lose_sectors())
+			check_has_lost_data();
 		cold_restore();
 		return;
 	}

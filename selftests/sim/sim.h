@@ -787,6 +787,7 @@ int run_beside(int (*command)(void));
 void scrub_all(void);
 /* Checks the sectors that the home can read. */
 void check_remains(void);
+bool check_has_lost_data(void);
 /* Checks the service and the data while faults stay. With @repair, ends them and checks again. */
 void check_all(unsigned int round, bool repair);
 /* A line of the kernel's log that matches is a finding from now on. */
