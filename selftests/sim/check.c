@@ -526,6 +526,9 @@ static void check_tables(void)
 {
 	unsigned int changes = map.changes, tries = 0;
 
+	/* C20: a row in which a shard had to be repaired gets its missing sums with the next scrub. */
+	if (parity.data && volume.status.info.last_scrub_repaired && run_beside(tables_compare))
+		scrub_all();
 	while (run_beside(tables_compare)) {
 		if (changes == map.changes && tries++)
 			finding("after a scrub, a table lacks the sums of some blocks");

@@ -64,7 +64,8 @@ static bool is_marked(const struct cell *cell)
 {
 	const struct fate *fate = &fates[cell->extent];
 
-	return fate->written_at > fate->whole_at - DIRTY;
+	/* Hot bits also mark regions that were not written. */
+	return fate->written_at > fate->whole_at - DIRTY || view.info.dirty >= view.info.size;
 }
 
 static bool is_bare(const struct cell *cell)
