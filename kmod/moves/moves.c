@@ -2,6 +2,7 @@
 /*
  * Starts and stops the moves of a volume, and decides when a pass begins.
  */
+#include <linux/random.h>
 #include <linux/slab.h>
 
 #include "moves/moves.h"
@@ -113,6 +114,25 @@ static void request_due_work(struct dstb_moves *moves)
 	}
 }
 
+/*
+ * A node is healed only while it is away. One whose resync fails again and again might be back at
+ * each full minute, so the next look comes at a random time.
+ */
+static unsigned long until_next_look(struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++) {
+		node = set->nodes[i];
+		if (dstb_node_is_syncing(node) && !dstb_node_is_whole(node) &&
+		    node->health.behind_ms > dstb_node_heal_ms(node))
+			return get_random_u32_inclusive(MINUTE / 4, MINUTE);
+	}
+	return MINUTE;
+}
+
 static void minute_work_fn(struct work_struct *work)
 {
 	struct dstb_moves *moves =
@@ -133,7 +153,7 @@ static void minute_work_fn(struct work_struct *work)
 	} else {
 		request_due_work(moves);
 	}
-	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
+	queue_delayed_work(dstb_watch_wq, &moves->minute_work, until_next_look(members->set));
 }
 
 static enum dstb_step move_step(struct dstb_sync *sync)

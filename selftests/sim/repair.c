@@ -173,7 +173,11 @@ void repair_pass(void)
 	}
 	/* After a loss, the volume may have gone back to a record from the time of a cancel. */
 	again = pass_cancelled || (pass_ever_cancelled && oracle_excuse());
-	if (!volume.moves || !ended || !unfinished || !(again || status->info.no_room))
+	/* A recovery drops the copy of an asynchronous node that was set back. */
+	if (!volume.moves && !(volume.write_behind && oracle_excuse()))
+		return;
+	again |= !volume.moves;
+	if (!ended || !unfinished || !(again || status->info.no_room))
 		return;
 	last = now();
 	oracle_change();

@@ -356,7 +356,7 @@ static void restarted(u64 *random, unsigned int id)
 		finding("the volume can't be assembled, although it has a copy of each extent");
 }
 
-/* A discard of whole rows of extents must give zeroes. A shorter one may. */
+/* A discard of whole rows of extents must give zeroes, unless they have lost sectors. */
 static void range_trimmed(u64 *random, unsigned int id)
 {
 	unsigned int columns = view.info.columns, e;
@@ -364,6 +364,7 @@ static void range_trimmed(u64 *random, unsigned int id)
 	u64 row = columns * extent_bytes();
 	u64 bytes = draw(random, 2) ? row : row >> draw(random, 5);
 	u64 offset = first * extent_bytes() + draw(random, row / bytes) * bytes;
+	bool zeroes = bytes == row;
 	struct cell *cell;
 
 	load_drain();
@@ -377,9 +378,12 @@ static void range_trimmed(u64 *random, unsigned int id)
 		if (parity.data && cell_offset(cell) - offset < bytes)
 			shards_note_discard(cell);
 	}
+	for_each_cell(cell)
+		zeroes &= cell_offset(cell) - offset >= bytes || !view.info.lost ||
+			  !may_be_unreadable(cell);
 	load_discard(offset, bytes);
 	for_each_cell(cell)
-		if (bytes == row && cell_offset(cell) - offset < bytes)
+		if (zeroes && cell_offset(cell) - offset < bytes)
 			cell_renew(cell, true);
 }
 
