@@ -9,6 +9,8 @@
 #include "common/advice.h"
 #include "show/show.h"
 
+#define CONNECTING_MS	30000	/* after which a node that can't be reached needs advice */
+
 static void describe_reconnecting(const struct dst_volume_info *volume,
 				  const struct dst_node_info *node, FILE *out)
 {
@@ -365,8 +367,8 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		advise_outdated(problem, node);
 		break;
 	case DST_NODE_STATE_CONNECTING:
-		/* A failed replacement leaves this state, also without an address. */
-		if (!*node->where)
+		/* It lasts after a failed replacement, or if a dead disk loses its export. */
+		if (!*node->where || (*node->reason && node->since_ms >= CONNECTING_MS))
 			advise_outdated(problem, node);
 		break;
 	case DST_NODE_STATE_SUSPENDED:
