@@ -78,3 +78,19 @@ load ../lib/members
 	retry 10 node_is v 1 outages $((begin + 1))
 	in_sync v 30
 }
+
+@test "the status advises on a dead disk whose machine has booted without its export" {
+	policies mirror
+	far
+	disk b 16 > /dev/null
+	remote b "$(dm_linear dies /dev/b)"
+	volume v --policy mirror "$(disk a 16)" "dst://$far/b"
+	dm_fail dies
+	writes 0
+	retry 10 state_is 1 failed
+	unexport b
+	dstctl node resume v 1 || :
+	retry 30 state_is 1 connecting
+	sleep 40
+	status_says "dstctl node replace v 1"
+}
