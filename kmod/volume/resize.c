@@ -101,6 +101,17 @@ static int check_nodes(const struct resize *z, bool may_write_behind)
 	return 0;
 }
 
+/* A disk that has vanished has no sectors. With that size, its node would lose its checksums. */
+static int note_size(struct dstb_node *node, u64 size, struct dstb_errmsg *errmsg)
+{
+	if (size < min(node->ep->disk.size, dstb_node_min_size(node)))
+		return dstb_advise(errmsg, -ENODEV, DST_ADVICE_STATUS,
+				   "the disk of node %u is gone, or has become too small",
+				   node->number);
+	WRITE_ONCE(node->ep->disk.size, size);
+	return 0;
+}
+
 /* The PROBE also makes the target accept the new sectors in the node's session. */
 static int measure_remote(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
@@ -112,8 +123,7 @@ static int measure_remote(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	if (le64_to_cpu(welcome.instance) != node->ep->ops->instance(node->ep))
 		return dstb_error(errmsg, -EAGAIN, "the export of node %u has restarted. Try again",
 				  node->number);
-	WRITE_ONCE(node->ep->disk.size, le64_to_cpu(welcome.size));
-	return 0;
+	return note_size(node, le64_to_cpu(welcome.size), errmsg);
 }
 
 /* Updates node->ep->disk.size. */
@@ -130,7 +140,7 @@ static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	if (!node->ep->at.path[0])
 		err = measure_remote(node, errmsg);
 	else if (node->ep->local.bdev)
-		WRITE_ONCE(node->ep->disk.size, bdev_nr_sectors(node->ep->local.bdev));
+		err = note_size(node, bdev_nr_sectors(node->ep->local.bdev), errmsg);
 	mutex_unlock(&node->life->lock);
 	memalloc_noio_restore(noio);
 	return err;
