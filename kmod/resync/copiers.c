@@ -17,6 +17,8 @@
 #define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
 #define MAX_EXTRA	256UL	/* copiers of all volumes, beyond the first of each */
 #define SLACK_MS	50	/* a sleep for the operator's limit may take so much too long */
+#define SHORT_RUN	(SZ_64K >> SECTOR_SHIFT)
+#define SHORT_RUN_NS	(250 * NSEC_PER_USEC)	/* of the round trip, for each further copier */
 
 static atomic_t extra_copiers;
 
@@ -162,14 +164,22 @@ static void wait_for_fewer(struct dstb_sync *sync, u32 nr)
 	smp_rmb(); /* read the count before the results: pairs with the lock in run_copier() */
 }
 
+/* Short runs fill no window. So that distance does not slow them, they go by the round trip. */
 static u32 count_wanted(const struct dstb_sync *sync)
 {
-	u64 sectors = 0;
+	const struct dstb_node *node;
+	u64 sectors = 0, trip_ns = 0;
 	u32 i;
 
-	for (i = 0; i < sync->set->nr_data; i++)
-		sectors += dstb_throttle_sectors(sync->set->nodes[i]->ep);
-	return min_t(u64, div_u64(sectors, dstb_sync_run_sectors(sync)) + 2, DSTB_MAX_COPIERS);
+	for (i = 0; i < sync->set->nr_data; i++) {
+		node = sync->set->nodes[i];
+		sectors += dstb_throttle_sectors(node->ep);
+		if (sync->last_run <= SHORT_RUN && dstb_node_is_up(node) &&
+		    !dstb_node_is_write_behind(node))
+			trip_ns = max(trip_ns, READ_ONCE(node->ep->timing.best_trip_ns));
+	}
+	return min_t(u64, div_u64(sectors, dstb_sync_run_sectors(sync)) +
+			  div_u64(trip_ns, SHORT_RUN_NS) + 2, DSTB_MAX_COPIERS);
 }
 
 /**
@@ -209,6 +219,7 @@ void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copie
 	struct dstb_sync *sync = copier->sync;
 
 	copier->run = run;
+	sync->last_run = copier->place.nr_sectors;
 	copier->extent = copier->address >> sync->set->map.geo.shift;
 	spin_lock_irq(&sync->lock);
 	list_move(&copier->list, &sync->running_copiers);

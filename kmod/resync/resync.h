@@ -307,6 +307,7 @@ struct dstb_sync {
 	u64 owed;			/* bytes that the operator's limit has yet to allow */
 	u64 paid_ns;			/* when it had allowed all before these */
 	u32 nr_copiers;			/* 0 unless @work runs */
+	u32 last_run;			/* sectors of the run that was started last */
 	wait_queue_head_t copier_ended;
 	struct list_head copies;	/* the regions under way; @work only */
 	struct xarray unreadable;	/* for dstb_copy.nr: since when no holder can read it */
