@@ -347,9 +347,6 @@ static void swap_bitmaps(struct resize *z)
 	}
 	memcpy(z->pieces, wi->pieces, wi->nr_regions * sizeof(*z->pieces));
 	z->pieces = xchg(&wi->pieces, z->pieces);
-	synchronize_rcu();
-	for_each_set_bit(i, old_unclean, wi->nr_regions)
-		set_bit(i, wi->unclean);
 	/* dstb_missed_track() allocates this with the new size. */
 	for (i = 0; i < vol->set.nr_data; i++) {
 		unsigned long *missed = xchg(&vol->set.nodes[i]->sync.missed, NULL);
@@ -357,6 +354,9 @@ static void swap_bitmaps(struct resize *z)
 		if (missed)
 			kvfree_rcu_mightsleep(missed);
 	}
+	synchronize_rcu();
+	for_each_set_bit(i, old_unclean, wi->nr_regions)
+		set_bit(i, wi->unclean);
 }
 
 /* Stores the latest bitmap sequence number in the first block, which no resize cuts off. */
