@@ -139,9 +139,13 @@ static void minute_work_fn(struct work_struct *work)
 		container_of(to_delayed_work(work), struct dstb_moves, minute_work);
 	struct dstb_members *members = moves->members;
 	u32 away = dstb_pass_count_away(members->set);
+	unsigned long delay;
 
-	scoped_guard(mutex, &members->set->nodes_lock)
+	if (moves->until_decay <= 0) {
+		moves->until_decay += MINUTE;
+		guard(mutex)(&members->set->nodes_lock);
 		dstb_extent_locks_decay_heat(&members->wi->locks);
+	}
 	reverify(members);
 	if (away < READ_ONCE(moves->left_out)) {
 		/* The policy had to do without a node that is back now. */
@@ -153,7 +157,9 @@ static void minute_work_fn(struct work_struct *work)
 	} else {
 		request_due_work(moves);
 	}
-	queue_delayed_work(dstb_watch_wq, &moves->minute_work, until_next_look(members->set));
+	delay = until_next_look(members->set);
+	moves->until_decay -= delay;
+	queue_delayed_work(dstb_watch_wq, &moves->minute_work, delay);
 }
 
 static enum dstb_step move_step(struct dstb_sync *sync)

@@ -132,6 +132,7 @@ struct dstb_move_status {
  * @recount:	the worker is to compute status.no_room
  * @workers:	the first writes and discards
  * @minute_work: asks for passes, and lets the heat of the extents decay
+ * @until_decay: jiffies from the next run of @minute_work until the heat is halved again
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass
  * @status:	for the operator
@@ -147,6 +148,7 @@ struct dstb_moves {
 	atomic_t recount;
 	struct dstb_batch_workers *workers;
 	struct delayed_work minute_work;
+	long until_decay;
 	spinlock_t lock; /* protects wanted, status */
 	u8 wanted;
 	struct dstb_move_status status;
