@@ -36,6 +36,18 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	refused 'its witness: .*c does not answer' on a volume create late --size 8M
 }
 
+@test "a machine that is long away with nodes that do not heal still counts for a new volume" {
+	pools a b c
+	on a machine add b
+	on a machine add c
+	on a cluster set --heal-after 60
+	on a volume create v --size 8M --on a,b
+	on a volume set v --heal off
+	isolate c
+	sleep 90
+	refused 'its witness: .*c does not answer' on a volume create late --size 8M
+}
+
 @test "copies and clones fill the zones evenly, and a rebalance gives a new machine its share" {
 	local n
 	bytes=1G pools a b c d w

@@ -65,6 +65,7 @@ static void random_machines(void)
 		m->evacuated = one_in(20);
 		m->second_site = one_in(20);
 		m->healed_away = m->state == MACHINE_AWAY && one_in(3);
+		m->left_behind = m->state == MACHINE_AWAY && one_in(5);
 		m->is_old = one_in(10);
 		random_pools(m);
 	}
@@ -307,7 +308,7 @@ static bool many_are_away(void)
 			continue;
 		there += m->state == MACHINE_WELL || m->state == MACHINE_POOL_FAULT;
 		away += m->state == MACHINE_AWAY && !m->healed_away && !m->maintenance &&
-			!m->evacuated;
+			!m->left_behind && !m->evacuated;
 	}
 	return away >= 2 && 2 * away > there;
 }

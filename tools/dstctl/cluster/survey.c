@@ -156,6 +156,7 @@ static void count_volume(struct cluster_view *view, const struct volume_view *v)
 			continue;
 		m = &view->machines[n->machine];
 		m->healed_away &= !v->heals;
+		m->left_behind &= !v->heals;
 		m->second_site |= n->role == ROLE_ASYNC;
 		for (other = v->nodes; n->role == ROLE_COPY && other < v->nodes + v->nr; other++)
 			if (other != n && other->role == ROLE_COPY && other->machine != NO_INDEX)
@@ -216,7 +217,7 @@ static void mark_left_behind(struct survey *s)
 		for (n = v->nodes; !v->heals && n < v->nodes + v->nr; n++)
 			if (n->machine != NO_INDEX && s->cluster.all[n->machine].away &&
 			    n->condition == NODE_LOST && n->lost_ms >= s->view.heal_after_ms)
-				s->view.machines[n->machine].healed_away = true;
+				s->view.machines[n->machine].left_behind = true;
 }
 
 /* Reaches all machines, and keeps other surveys from planning moves until survey_end(). */

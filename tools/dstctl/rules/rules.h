@@ -41,6 +41,7 @@ struct pool_view {
  * @evacuated:	the operator has emptied it
  * @second_site: it has asynchronous copies, so it may be far away
  * @healed_away: its nodes were rebuilt elsewhere, except for those of volumes that do not heal
+ * @left_behind: it has such nodes, and has been away for so long that others would have moved
  * @is_old:	it has DST 1.0, which lets each copy stand by
  * @nr_dead:	how many of its pools can't be read
  * @nr_pools:	number of @pools
@@ -58,6 +59,7 @@ struct machine_view {
 	bool evacuated;
 	bool second_site;
 	bool healed_away;
+	bool left_behind;
 	bool is_old;
 	int nr_dead;
 	int nr_pools;
