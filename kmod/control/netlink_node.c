@@ -439,7 +439,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       put_flag(skb, DST_A_NODE_SLOW, seems_slow(node)) ?:
 	       put_flag(skb, DST_A_NODE_OVERWRITTEN, READ_ONCE(node->disk.overwritten)) ?:
 	       put_flag(skb, DST_A_NODE_SLOW_SECTORS, READ_ONCE(node->ep->patient)) ?:
-	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_endpoint_packet_loss(node->ep)) ?:
+	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_endpoint_packet_loss(node->ep, 0)) ?:
 	       put_flag(skb, DST_A_NODE_WANTS_REPLACEMENT, dstb_node_wants_replacement(node)) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
@@ -477,8 +477,8 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(end, now))
 		left_ms = jiffies_to_msecs(end - now);
 	if (dstb_node_is_syncing(node)) {
-		total = max(READ_ONCE(node->sync.sectors), lacks);
-		done = mul_u64_u32_div(total, node->sync.done, READ_ONCE(node->sync.total) ?: 1);
+		done = READ_ONCE(node->sync.copied);
+		total = max(READ_ONCE(node->sync.sectors), lacks + done);
 	}
 	/* A resync that waits has no rate, and so no time left. */
 	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_overflow)))

@@ -576,7 +576,7 @@ bool dstb_endpoint_wait_idle(struct dstb_endpoint *ep, unsigned long timeout);
 void dstb_endpoint_park(struct dstb_endpoint *ep, int nr);
 void dstb_endpoint_measure_silence(struct dstb_endpoint *ep);
 u32 dstb_endpoint_quiet_ms(const struct dstb_endpoint *ep);
-u32 dstb_endpoint_packet_loss(const struct dstb_endpoint *ep);
+u32 dstb_endpoint_packet_loss(const struct dstb_endpoint *ep, u32 unknown);
 
 /* remote.c */
 bool dstb_endpoint_has_old_session(const struct dstb_endpoint *ep);

@@ -93,8 +93,8 @@ u32 dstb_endpoint_quiet_ms(const struct dstb_endpoint *ep)
 	return ops->silence ? jiffies_to_msecs(ops->silence(ep)) : 0;
 }
 
-/* Returns the percentage of packets that the link of an endpoint has lately lost. Any context. */
-u32 dstb_endpoint_packet_loss(const struct dstb_endpoint *ep)
+/* Returns the percentage of packets that a link has lately lost, or @unknown. Any context. */
+u32 dstb_endpoint_packet_loss(const struct dstb_endpoint *ep, u32 unknown)
 {
 	const struct dstb_endpoint_ops *ops = READ_ONCE(ep->ops);
 	struct dstb_report report = {};
@@ -102,5 +102,5 @@ u32 dstb_endpoint_packet_loss(const struct dstb_endpoint *ep)
 	guard(rcu)();
 	if (ops->report)
 		ops->report(ep, false, &report);
-	return report.packet_loss;
+	return report.time ? report.packet_loss : unknown;
 }

@@ -212,7 +212,7 @@ static bool is_gone(const struct dstb_node *node, const struct dstb_assess *figu
 	u32 i;
 
 	if (unheard_ms(node) < QUIET_MS || !dstb_node_is_awaited(node) || node->disk.here ||
-	    dstb_endpoint_packet_loss(node->ep) ||
+	    node->health.assessment.packet_loss ||
 	    dstb_setting(node->set, DST_SET_GRACE_MS) != DST_GRACE_DEFAULT)
 		return false;
 	for (i = node->set->nr_data; i < node->set->nr_nodes; i++) {
@@ -260,6 +260,7 @@ static void assess(struct dstb_node *node)
 
 	spin_lock_irq(&set->lock);
 	figures = measure(node);
+	assessment->packet_loss = dstb_endpoint_packet_loss(node->ep, assessment->packet_loss);
 	dstb_assess_note_machine(&assessment->history, READ_ONCE(node->ep->disk.target.machine_id));
 	dstb_assess_propose(&assessment->history, &figures,
 			    assessment->assessed ? jiffies_to_msecs(now - assessment->assessed) :

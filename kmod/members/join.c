@@ -93,6 +93,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.sectors = dstb_missed_sectors(wi, node->sync.lacks);
 	node->sync.done = 0;
+	node->sync.copied = 0;
 	node->sync.began_at = jiffies;
 	return 0;
 }
@@ -112,6 +113,7 @@ static int begin_partial(struct dstb_node *node)
 	node->sync.total = 0;
 	node->sync.sectors = 0;
 	node->sync.done = 0;
+	node->sync.copied = 0;
 	node->sync.began_at = jiffies;
 	/* Its resync begins while it serves, so the pieces must count for it before. */
 	return dstb_bitmap_merge(wi, node, DSTB_MERGE_STALE_UNLESS_LACKED) ?:

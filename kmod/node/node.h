@@ -152,6 +152,7 @@ struct dstb_heartbeat {
  * @slows_writes: it is slow, and writes wait for it all the same. Read anywhere
  * @wants_replacement: the policy expects its disk to die. Read anywhere
  * @ignored_errors: its errors that no longer count
+ * @packet_loss: of its link, in percent. It outlasts a connection that breaks
  * @assessed:	jiffies of the last verdict; 0 before the first
  */
 struct dstb_node_assessment {
@@ -162,6 +163,7 @@ struct dstb_node_assessment {
 	bool slows_writes;
 	bool wants_replacement;
 	u32 ignored_errors;
+	u32 packet_loss;
 	unsigned long assessed;
 };
 
@@ -199,6 +201,7 @@ enum dstb_postponed {
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
  * @sectors:	how much of the @total regions is to be copied, at most
+ * @copied:	how much of the @done regions was copied, at most. Writes may have added to that
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @began_at:	jiffies when its resync began
  * @blank:	DST_DISK_NODE_BLANK
@@ -219,6 +222,7 @@ struct dstb_node_sync {
 	u32 total;
 	u32 done;
 	u64 sectors;
+	u64 copied;
 	u64 wrong;
 	unsigned long began_at;
 	bool blank;

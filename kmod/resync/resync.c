@@ -223,6 +223,7 @@ static void complete_region(struct dstb_copy *copy)
 		    !test_bit(nr, node->sync.lacks))
 			continue;
 		clear_bit(nr, node->sync.lacks);
+		node->sync.copied += dstb_pieces_sectors(sync->wi->shift, region->pieces);
 		if (++node->sync.done == node->sync.total)
 			WRITE_ONCE(sync->resync.node_complete, true);
 	}

@@ -276,7 +276,8 @@ enum dstb_assess_verdict {
  * @verdict:	in: the enum dstb_assess_verdict that it has now
  * @proposed:	in: the one that DST would give it
  * @copies:	out: DSTB_ASSESS_SLOW holds only while each of its extents has so many other copies
- *		in sync: 1..DSTB_MAX_LEGS, or 0 for never. Preset to 2
+ *		in sync: 1..DSTB_MAX_LEGS, or 0 for never. Preset to 2. With 2, one is enough if
+ *		the node is silent while a witness on a third machine answers
  * @hold_down_ms: out: with DSTB_ASSESS_FLAPS, its resync waits until @steady_ms has reached this:
  *		0..DSTB_HOLD_DOWN_MAX. Preset to what its penalties call for
  * @wants_replacement: out: not 0 gives it DSTB_VIEW_WANTS_REPLACEMENT. It stays in service, DST

@@ -36,7 +36,6 @@ export BATS_TEST_TIMEOUT=600
 	slow_link a b loss 0%
 	retry 300 healthy a b
 }
-loses_packets() { for _ in {1..10}; do writes_on a || return; done; [[ $(on a status) =~ packets ]]; }
 
 @test "a standby takes over although the witness allows only one session" {
 	machines a b w

@@ -66,6 +66,16 @@ given_up() { dmesg_since | grep -cE 'node 1 (outdated|reconnecting)' || :; }
 	((ms > 20000)) || equal "the wait" "$ms" "more than 20000"
 }
 
+@test "a link that loses packets keeps its grace time when the connection breaks" {
+	cluster
+	slow_link a b delay 100us loss 15%
+	retry 120 loses_packets
+	isolate b
+	in_ns a ss -K -t dst "${ip[b]}" > /dev/null
+	waits_for_write
+	((ms > 4000)) || equal "the wait" "$ms" "more than 4000"
+}
+
 # lossy FIO-OPTION...: ten minutes of such writes
 lossy() {
 	cluster

@@ -84,6 +84,8 @@ writes_on() {
 	dev=$(device "$1" 2> /dev/null) && [ -b "$dev" ] &&
 		dd if=/dev/zero of="$dev" bs=4k count=1 seek=3000 oflag=direct,dsync conv=nocreat status=none
 }
+# loses_packets: a few writes on a, whose status then names a lossy link
+loses_packets() { for _ in {1..10}; do writes_on a || return; done; [[ $(on a status) =~ packets ]]; }
 
 # isolate MACHINE, reconnect MACHINE: cuts and restores all its links
 isolate() { local m; for m in "${all[@]}"; do [ "$m" = "$1" ] || cut_link "$1" "$m"; done; }

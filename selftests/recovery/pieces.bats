@@ -33,7 +33,24 @@ lacks() { equal "KiB that node $1 lacks" $(($(node_field v "$1" dirty) >> 10)) "
 	(($(sectors_written /dev/sim1) - before < 1024))
 }
 
-@test "and what it has lost with its cache" {
+@test "the progress counts what was copied, also if writes add to what a copy lacks" {
+	made pair
+	dstctl volume set v --resync-limit 64k
+	leaves
+	change {0..1792..256} {1..1793..256} {2..1794..256} {3..1795..256}
+	dstctl node resume v 1
+	retry 20 state_is 1 syncing
+	dstctl volume set v --resync pause
+	sleep 2
+	local copied=$(($(node_field v 1 sync_total) - $(node_field v 1 dirty)))
+	((copied > 0))
+	change {1900..2000}
+	equal "bytes copied" $(($(node_field v 1 sync_total) - $(node_field v 1 dirty))) $copied
+	dstctl volume set v --resync resume --resync-limit none
+	has_all
+}
+
+@test "a copy also gets what it has lost with its cache" {
 	made pair --checksums off
 	change 5 600
 	sim 1 off 100
