@@ -64,8 +64,7 @@ static void random_machines(void)
 		m->maintenance = one_in(15);
 		m->evacuated = one_in(20);
 		m->second_site = one_in(20);
-		m->healed_away = m->state == MACHINE_AWAY && one_in(3);
-		m->left_behind = m->state == MACHINE_AWAY && one_in(5);
+		m->absence = m->state == MACHINE_AWAY && one_in(3) ? 1 + below(2) : ABSENCE_OPEN;
 		m->is_old = one_in(10);
 		random_pools(m);
 	}
@@ -307,8 +306,8 @@ static bool many_are_away(void)
 		if (m->second_site)
 			continue;
 		there += m->state == MACHINE_WELL || m->state == MACHINE_POOL_FAULT;
-		away += m->state == MACHINE_AWAY && !m->healed_away && !m->maintenance &&
-			!m->left_behind && !m->evacuated;
+		away += m->state == MACHINE_AWAY && m->absence == ABSENCE_OPEN &&
+			!m->maintenance && !m->evacuated;
 	}
 	return away >= 2 && 2 * away > there;
 }

@@ -80,8 +80,7 @@ static const char *away_names(const struct cluster_view *view)
 	const struct machine_view *m;
 
 	for (m = view->machines; m < view->machines + view->nr; m++)
-		if (m->state == MACHINE_AWAY && !m->healed_away && !m->left_behind &&
-		    !m->maintenance)
+		if (m->state == MACHINE_AWAY && m->absence == ABSENCE_OPEN && !m->maintenance)
 			json_array_extend(names, WORDS(m->name));
 	return join(names, ", ");
 }

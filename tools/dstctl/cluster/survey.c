@@ -155,8 +155,8 @@ static void count_volume(struct cluster_view *view, const struct volume_view *v)
 		if (n->machine == NO_INDEX)
 			continue;
 		m = &view->machines[n->machine];
-		m->healed_away &= !v->heals;
-		m->left_behind &= !v->heals;
+		if (v->heals)
+			m->absence = ABSENCE_OPEN;
 		m->second_site |= n->role == ROLE_ASYNC;
 		for (other = v->nodes; n->role == ROLE_COPY && other < v->nodes + v->nr; other++)
 			if (other != n && other->role == ROLE_COPY && other->machine != NO_INDEX)
@@ -204,7 +204,7 @@ static void mark_departed(struct survey *s)
 	json_array_foreach(notes, i, note)
 		for (m = 0; json_is(note, "kind", NOTE_DEPARTURE) && m < s->view.nr; m++)
 			if (s->cluster.all[m].away && note_is_for(note, s->cluster.all[m].pool))
-				s->view.machines[m].healed_away = true;
+				s->view.machines[m].absence = ABSENCE_HEALED_AWAY;
 }
 
 /* Healing would have moved the nodes of such a machine by now, if their volumes allowed that. */
@@ -217,7 +217,7 @@ static void mark_left_behind(struct survey *s)
 		for (n = v->nodes; !v->heals && n < v->nodes + v->nr; n++)
 			if (n->machine != NO_INDEX && s->cluster.all[n->machine].away &&
 			    n->condition == NODE_LOST && n->lost_ms >= s->view.heal_after_ms)
-				s->view.machines[n->machine].left_behind = true;
+				s->view.machines[n->machine].absence = ABSENCE_LEFT_BEHIND;
 }
 
 /* Reaches all machines, and keeps other surveys from planning moves until survey_end(). */
@@ -251,10 +251,10 @@ int survey_take(struct survey *s, const json_t *memory)
 		view_pools(&s->view.machines[i], &cluster->all[i]);
 	if (view_volumes(s, settings, memory))
 		return EXIT_REFUSED;
+	mark_left_behind(s);
 	mark_departed(s);
 	for (i = 0; i < s->view.nr; i++)
 		mark_machine(s, i, memory);
-	mark_left_behind(s);
 	for (i = 0; i < s->nr; i++)
 		count_volume(&s->view, &s->volumes[i]);
 	return 0;

@@ -223,7 +223,8 @@ void give_node(struct cluster_view *view, struct wish *wish, int machine)
 /* A machine that is away or in maintenance will take nodes again. */
 static bool is_host(const struct machine_view *m)
 {
-	return m->state != MACHINE_NO_POOL && !m->evacuated && !m->second_site && !m->healed_away;
+	return m->state != MACHINE_NO_POOL && !m->evacuated && !m->second_site &&
+	       m->absence != ABSENCE_HEALED_AWAY;
 }
 
 /* Returns how many machines could take the nodes of a new volume if all of them worked. */

@@ -83,7 +83,7 @@ bool is_outage(const struct cluster_view *view)
 	for (m = view->machines; m < view->machines + view->nr; m++) {
 		if (m->state == MACHINE_NO_POOL || m->second_site ||
 		    (m->state == MACHINE_AWAY &&
-		     (m->healed_away || m->left_behind || m->evacuated || m->maintenance)))
+		     (m->absence != ABSENCE_OPEN || m->evacuated || m->maintenance)))
 			continue;
 		all++;
 		away += m->state == MACHINE_AWAY;

@@ -32,6 +32,12 @@ struct pool_view {
 	uint32_t block_size;
 };
 
+enum absence {
+	ABSENCE_OPEN,		/* healing has still to decide */
+	ABSENCE_LEFT_BEHIND,	/* it is long away, but none of its volumes heals */
+	ABSENCE_HEALED_AWAY,	/* its nodes were rebuilt elsewhere, except for such volumes */
+};
+
 /**
  * struct machine_view - a machine and its pools
  * @name:	for messages
@@ -40,8 +46,7 @@ struct pool_view {
  * @maintenance: it may be away on purpose
  * @evacuated:	the operator has emptied it
  * @second_site: it has asynchronous copies, so it may be far away
- * @healed_away: its nodes were rebuilt elsewhere, except for those of volumes that do not heal
- * @left_behind: it has such nodes, and has been away for so long that others would have moved
+ * @absence:	if it is away, what has become of its nodes
  * @is_old:	it has DST 1.0, which lets each copy stand by
  * @nr_dead:	how many of its pools can't be read
  * @nr_pools:	number of @pools
@@ -58,8 +63,7 @@ struct machine_view {
 	bool maintenance;
 	bool evacuated;
 	bool second_site;
-	bool healed_away;
-	bool left_behind;
+	enum absence absence;
 	bool is_old;
 	int nr_dead;
 	int nr_pools;
