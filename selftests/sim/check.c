@@ -526,7 +526,7 @@ static void check_tables(void)
 {
 	unsigned int changes = map.changes, tries = 0;
 
-	/* C20: a row in which a shard had to be repaired gets its missing sums with the next scrub. */
+	/* C20: a row with a repaired shard gets its missing sums with the next scrub. */
 	if (parity.data && volume.status.info.last_scrub_repaired && run_beside(tables_compare))
 		scrub_all();
 	while (run_beside(tables_compare)) {
