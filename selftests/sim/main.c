@@ -111,6 +111,8 @@ int main(int argc, char **argv)
 		rack_run(seed, (rounds + 1) / 2, without);
 	else if (parity.data)
 		run(seed, (rounds + 3) / 4, without);
+	else if (seed % PARITY_SEEDS - OUTAGES < 1000)
+		outages_run(seed, rounds);
 	/* A hundred racks and a hundred other scenarios take turns. */
 	else if (seed >= FIRST_RACK_SEED && !(seed / 100 % 2))
 		rack_run(seed, rounds, without);

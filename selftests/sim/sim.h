@@ -36,6 +36,7 @@
 #define FIRST_RACK_SEED 30000 /* from here on, disks are of all models */
 #define PARITY_SEEDS 100000 /* of each four ranges of this length, the second has parity */
 #define PARITY_RACKS 50000 /* in such a range, the first of 20000 racks */
+#define OUTAGES 77000 /* in each other range, the first of 1000 scenarios of outage.c */
 #define BACKLOG (8 << 20) /* bytes: the least that DST allows */
 #define HISTORY_LOG "/tmp/history"
 
@@ -795,8 +796,9 @@ void kernel_listen(const char *regex);
 /* Reads new lines of the kernel's log. */
 void kernel_check(void);
 
-/* ---- rack/: the other kind of scenario ---- */
+/* ---- outage.c and rack/: the other kinds of scenario ---- */
 
+void outages_run(u64 seed, unsigned int rounds);
 void rack_run(u64 seed, unsigned int rounds, const char *without);
 
 #endif /* _SIM_H */
