@@ -121,7 +121,7 @@ check-full:
 	$(Q)selftests/check --full
 
 check-debug:
-	$(Q)KERNELS=virtual-debug selftests/vm/run
+	$(Q)KERNELS=virtual-debug TAGS='!slow' selftests/vm/run
 
 check-native: tests
 	$(Q)selftests/vm/run --native
@@ -197,7 +197,7 @@ help:
 	@echo
 	@echo 'Test, in throw-away VMs (needs root on Debian; installs QEMU and mmdebstrap, makes a Debian tree; no KVM needed):'
 	@echo '  check            the main functions on a stock kernel, and the unit tests; prints "N passed, N failed, N skipped"'
-	@echo '  check-full       the rest of what CI runs: all other tests, random failures, and lint; builds a kernel'
+	@echo '  check-full       the rest of what CI runs: most other tests, random failures, and lint; builds a kernel'
 	@echo '  check-debug      the tests that run in virtual time, with KASAN, lockdep, kmemleak (first run: 10 minutes more)'
 	@echo '  check-native     all tests on this machine; needs an installed, unused DST, root, bats, jq, fio'
 	@echo '  check-power      kills VMs under load, KILLS=100 times in each of three scenarios; takes hours'

@@ -23,6 +23,7 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 
 # ---- contents
 
+# bats test_tags=slow
 @test "ext4 is adopted after the advised shrink, gets a copy and grows while mounted, with sectors of 512 and 4k" {
 	local block a b
 	warning_allow 'copies, and will keep only'
@@ -239,6 +240,7 @@ use_if_possible() {
 	dd if="$tmp/original" of="$tmp/before" count=1 conv=notrunc status=none
 }
 
+# bats test_tags=slow
 @test "a power cut in each write: ext4 is intact or can't be mounted, and keeps what was written meanwhile" {
 	sim_disk 8
 	filled /dev/sim0 8
@@ -251,6 +253,7 @@ use_if_possible() {
 
 cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :; }
 
+# bats test_tags=slow
 @test "a power cut in each write, and another one in the repetition: LUKS, which has two headers" {
 	warning_allow 'keyslots area .* is very small'
 	sim_disk 8

@@ -115,6 +115,7 @@ teardown() { common_teardown && no_policies; }
 	dstctl volume stop v --json | jq -e '.stopped == "v"'
 }
 
+# bats test_tags=slow
 @test "a volume of 256 nodes is shown completely, and one of 257 nodes is refused" {
 	policies linear
 	local a n names=() nodes=() tables=

@@ -249,6 +249,7 @@ load ../lib/members
 }
 
 # Guards against: the target closes connections above its limit for one address, and healthy nodes are left out.
+# bats test_tags=slow
 @test "more volumes than a target admits at once can start together" {
 	far
 	# An export allows 4 readers from one peer.

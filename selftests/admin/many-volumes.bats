@@ -18,6 +18,7 @@ count() {
 }
 
 # Guards against: for each volume, a command looks at all links, all names of disks, or all saved nodes.
+# bats test_tags=slow
 @test "four times the volumes need four times the system calls in a boot, a save, the status and the metrics" {
 	policies mirror
 	local -A few

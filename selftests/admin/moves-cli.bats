@@ -82,6 +82,7 @@ slow_target() {
 	refused '"code":"EEXIST"' dstctl policy new mirror --json
 }
 
+# bats test_tags=slow
 @test "a volume stays healthy while an empty node joins, but not while a new copy is filled" {
 	policies linear mirror
 	disks 4 a b c

@@ -123,6 +123,7 @@ rack() {
 	refused 'or add a node$' dstctl volume resize v
 }
 
+# bats test_tags=slow
 @test "the status, the map and the metrics count shards, and the map finds each chunk" {
 	local sector
 	warning_allow 'is down until the node is resumed'
@@ -178,6 +179,7 @@ rack() {
 	got "$old" /dev/dst/v
 }
 
+# bats test_tags=slow
 @test "4+2 on three machines survives one of them, also after healing" {
 	machines a b c d
 	rack {a,b}{1,2,3} c{1,2,3,4}

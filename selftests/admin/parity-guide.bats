@@ -14,6 +14,7 @@ ip+=([alpha]=192.0.2.1 [beta]=192.0.2.2 [gamma]=192.0.2.3)
 
 on_machine() { in_ns "$1" sh -c "${2/\/dev\/sd//dev/$1-}"; }
 
+# bats test_tags=slow
 @test "the guide makes 4+2 on three machines, which survives one of them" {
 	local m
 	machines alpha beta gamma

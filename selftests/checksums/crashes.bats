@@ -30,6 +30,7 @@ under_load() {
 	protected 0 1000
 }
 crash() { under_load dstctl volume stop v --force; }
+# bats test_tags=slow
 @test "a crash refuses nothing: copies" { each_kind crash single pair asynchronous; }
 @test "a crash refuses nothing: parity" { each_kind crash 2+1; }
 @test "a crash refuses nothing: dst-serve" { target=serve each_kind crash pair; }
@@ -45,6 +46,7 @@ half_lost() {
 }
 cut_power() { under_load half_lost; }
 @test "a power cut refuses nothing: copies" { each_kind cut_power single pair stripes; }
+# bats test_tags=slow
 @test "a power cut refuses nothing: parity" { each_kind cut_power 2+1 4+2; }
 @test "a power cut refuses nothing: a large volume" { real_size=1 each_kind cut_power pair; }
 

@@ -67,11 +67,14 @@ reads_and_scrub() {
 	dstctl status v
 }
 @test "changed bytes, holes, lost and misdirected writes are mended: mirrors" { each_kind reads_and_scrub pair three; }
+# bats test_tags=slow
 @test "changed bytes, holes, lost and misdirected writes are mended: stripes and spread" { each_kind reads_and_scrub stripes spread; }
 @test "changed bytes, holes, lost and misdirected writes are mended: one parity" { each_kind reads_and_scrub 2+1; }
+# bats test_tags=slow
 @test "changed bytes, holes, lost and misdirected writes are mended: two parities" { each_kind reads_and_scrub 4+2; }
 @test "changed bytes, holes, lost and misdirected writes are mended: an asynchronous copy" { each_kind reads_and_scrub asynchronous; }
 @test "changed bytes, holes, lost and misdirected writes are mended: dst-serve" { target=serve each_kind reads_and_scrub pair; }
+# bats test_tags=slow
 @test "changed bytes, holes, lost and misdirected writes are mended: a large volume" { real_size=1 each_kind reads_and_scrub pair 2+1; }
 
 read_mends() {

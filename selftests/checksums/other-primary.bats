@@ -39,12 +39,14 @@ busy_pair_fails_over() {
 	protected 301 1000
 }
 
+# bats test_tags=slow
 @test "after the failover of a busy pair, damage is not served, and the old primary restores the block" {
 	cluster
 	disks=(/dev/a /dev/b)
 	busy_pair_fails_over
 }
 
+# bats test_tags=slow
 @test "so it is if the second copy is at a dst-serve" {
 	machines a b c w
 	on c export remove c
@@ -57,6 +59,7 @@ busy_pair_fails_over() {
 	busy_pair_fails_over
 }
 
+# bats test_tags=slow
 @test "failovers under load refuse nothing, also in quick succession" {
 	local primary=a standby=b
 	cluster

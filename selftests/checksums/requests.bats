@@ -35,6 +35,7 @@ parts_of_blocks() {
 	equal repairs "$(all_repairs)" 0
 	protected 100 101 102 200 204 255 256 500 1062
 }
+# bats test_tags=slow
 @test "writes to parts of blocks, and across them, keep them protected" { each_kind parts_of_blocks single pair stripes asynchronous 2+1; }
 
 damaged_parts() {
@@ -76,6 +77,7 @@ first_writes() {
 	scrubbed
 	protected $((9 * 256)) $((9 * 256 + 100)) $((10 * 256))
 }
+# bats test_tags=slow
 @test "a first write, and the zeroes around it, are protected" { each_kind first_writes single pair 2+1; }
 
 # Each block has several writers at a time, and readers.
@@ -89,6 +91,7 @@ racing() {
 	equal repairs "$(all_repairs)" 0
 	protected 0 7
 }
+# bats test_tags=slow
 @test "requests that race in one block cause no error and no repair" { each_kind racing pair asynchronous 2+1; }
 
 overlapping() {
@@ -100,6 +103,7 @@ overlapping() {
 	scrubbed
 	equal repairs "$(all_repairs)" 0
 }
+# bats test_tags=slow
 @test "writes of the same blocks at the same time leave them readable" { each_kind overlapping single pair 2+1; }
 
 # changing read|write: a thread changes the buffer while the first 32 blocks of v are read or written
@@ -125,6 +129,7 @@ changing_buffer() {
 	equal repairs "$(all_repairs)" 0
 	protected 0 31
 }
+# bats test_tags=slow
 @test "a buffer that changes during a request causes no error, and no difference" { each_kind changing_buffer single pair asynchronous 2+1; }
 
 # erase OPTION...: runs blkdiscard on whole extents, on whole blocks and on parts of blocks
@@ -146,6 +151,7 @@ zeroed() {
 	equal repairs "$(all_repairs)" 0
 	protected 100 200 1024 1025
 }
+# bats test_tags=slow
 @test "zeroes are protected" { each_kind zeroed single pair 2+1; }
 
 discarded() {
@@ -158,6 +164,7 @@ discarded() {
 	put "$old" /dev/dst/v
 	protected 100 300
 }
+# bats test_tags=slow
 @test "discards cause no error" { each_kind discarded single pair 2+1; }
 @test "discards cause no error on thin disks" { thin=1 each_kind discarded pair; }
 

@@ -51,6 +51,7 @@ under_load() {
 	equal repairs "$(all_repairs)" 0
 	protected 0 1000 2047
 }
+# bats test_tags=slow
 @test "turning them off and on under load refuses nothing" { each_kind under_load single pair asynchronous 2+1; }
 
 @test "a node that was away while they were off and on brings no old sums back" {
@@ -70,6 +71,7 @@ under_load() {
 }
 
 has_summed() { (($(volume_field v checksums_done) >= $1)); }
+# bats test_tags=slow
 @test "the summing pass shows its progress, and goes on after a restart and a crash" {
 	made three --checksums off
 	dstctl volume set v --resync-limit 64k --checksums on
@@ -202,6 +204,7 @@ large() { old_disks "$1"; got_both_ends /dev/dst/v "$old" "$new"; protected 512 
 @test "small volumes of earlier releases get checksums, and keep their data" {
 	for name in clean crashed outdated asynchronous journal; do echo "$name"; each_release small $name; done
 }
+# bats test_tags=slow
 @test "large volumes of earlier releases get checksums, and keep their data" {
 	for name in large huge stripes missed-stripes; do echo "$name"; each_release large $name; done
 }

@@ -56,6 +56,7 @@ no_room_for_repair() {
 	gets_healthy
 }
 
+# bats test_tags=slow
 @test "writes during a verification do not pass for wrong shards" {
 	made 2+1
 	data_place 300

@@ -149,7 +149,9 @@ grows_and_shrinks() {
 	scrubbed
 	equal repairs "$(all_repairs)" 0
 }
+# bats test_tags=slow
 @test "sums survive growing and shrinking" { more=300 less=10M each_kind grows_and_shrinks single pair stripes 2+1; }
+# bats test_tags=slow
 @test "sums survive growing and shrinking a large volume" { real_size=1 more=9000 less=50G each_kind grows_and_shrinks pair 2+1; }
 
 @test "after a growth by less than the size of the table, the data is summed again" {
@@ -255,11 +257,13 @@ tiny_cache() {
 	protected $((1 << 18)) $(((1 << 18) + 500 * 1024)) $(((1 << 18) + 999 * 1024))
 	equal repairs "$(all_repairs)" 0
 }
+# bats test_tags=slow
 @test "with a cache of 1 MiB, scattered writes go on, and keep their sums" {
 	cache_limit 1
 	real_size=1 each_kind tiny_cache pair 2+1
 }
 
+# bats test_tags=slow
 @test "with a full cache, writes go on while a copy is away, and it gets their sums later" {
 	cache_limit 1
 	real_size=1 made pair

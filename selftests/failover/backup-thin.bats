@@ -69,6 +69,7 @@ stops_at() {
 	[[ $(snapshots) =~ ^db-backup-[^\ ]+\ db-backup-mine$ ]]
 }
 
+# bats test_tags=slow
 @test "a base that was made again, a damaged file and a new size each begin a new chain" {
 	warning_allow 'metadata update is NOT backed up' 'Sum of all thin volume sizes'
 	group 8M

@@ -62,6 +62,7 @@ slowest() {
 	copies_equal
 }
 
+# bats test_tags=slow
 @test "the primary goes on when the standby or the witness dies" {
 	cluster --shared
 	both_write

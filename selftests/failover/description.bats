@@ -56,6 +56,7 @@ arrives_whole() {
 	arrives_whole b
 }
 
+# bats test_tags=slow
 @test "a node keeps its number on all machines, and a new one gets an unused number" {
 	warning_allow 'copies, and will keep only' 'is only suspended'
 	cluster

@@ -118,6 +118,7 @@ history_ends() { retry 20 has_ended "$history_pid"; }
 	history_check "$(device a || device b)"
 }
 
+# bats test_tags=slow
 @test "after a power failure of all machines exactly one becomes primary, in each order" {
 	local order m
 	cluster

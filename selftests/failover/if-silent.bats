@@ -164,6 +164,7 @@ takes() {
 	all_well a b
 }
 
+# bats test_tags=slow
 @test "a discard on a shared volume frees its subextents, from each machine" {
 	warning_allow 'is shared'
 	size=160 cluster --shared

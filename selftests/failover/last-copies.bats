@@ -30,6 +30,7 @@ spread() {
 }
 reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8)) iflag=direct status=none; }
 
+# bats test_tags=slow
 @test "a primary keeps serving the other extents if no standby reaches the last copies, and can give them up" {
 	warning_allow "can't take over now"
 	spread
@@ -50,6 +51,7 @@ reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8))
 	not reads_on b "$both"
 }
 
+# bats test_tags=slow
 @test "a primary stays if the disks with the last copies fail or hang behind exports that answer" {
 	spread
 	dm_fail c

@@ -15,6 +15,7 @@ export BATS_TEST_TIMEOUT=600
 
 sum() { dd if="$1" bs=1M iflag=direct status=none | cksum; }
 
+# bats test_tags=slow
 @test "a thin pool keeps its flushed writes and its snapshot through a cut and a demote" {
 	group 8M
 	equal autoactivation "$(vgs --noheadings --binary -o vg_autoactivation | xargs)" 0
@@ -71,6 +72,7 @@ suspend_pool() {
 	dmsetup suspend --noflush "$@" my--vg-pool-tpool my--vg-pool_tdata
 }
 
+# bats test_tags=slow
 @test "the group starts although the lost pool is suspended, whether its volume is open or not" {
 	group 1M
 	exec 8< /dev/my-vg/db
@@ -110,6 +112,7 @@ suspend_pool() {
 	equal data "$(sum /dev/my-vg/new)" "$(head -c 4M /dev/zero | cksum)"
 }
 
+# bats test_tags=slow
 @test "the group starts after a cut at any time within lvcreate or lvremove" {
 	group 1M
 	head -c 1M /dev/urandom | dd of=/dev/my-vg/db conv=fsync status=none
@@ -152,6 +155,7 @@ suspend_pool() {
 	equal data "$(sum /dev/copy/db)" "$(sum /dev/my-vg/db)"
 }
 
+# bats test_tags=slow
 @test "the group starts after an lvcreate that was cut off, and takes further snapshots" {
 	local trace=$BATS_TEST_TMPDIR/trace options at step n=0
 	group 4M

@@ -9,6 +9,7 @@ load ../lib/machines
 warning_allow "v is shared"
 export BATS_TEST_TIMEOUT=600
 
+# bats test_tags=slow
 @test "an outage that is 8 s shorter than the failover time ends no primary" {
 	local outage writer
 	cluster
@@ -28,6 +29,7 @@ export BATS_TEST_TIMEOUT=600
 	done
 }
 
+# bats test_tags=slow
 @test "a link that loses packets is named, and costs no mount" {
 	cluster
 	slow_link a b loss 15%
@@ -99,6 +101,7 @@ all_write() {
 	on a status
 }
 
+# bats test_tags=slow
 @test "ten volumes that fill one link keep their asynchronous copies" {
 	local n
 	policies sites
@@ -114,6 +117,7 @@ all_write() {
 	all_write 30 --bs=1M --iodepth=4
 }
 
+# bats test_tags=slow
 @test "four mirrors on thin links with long queues take no copy for silent" {
 	local n
 	size=32 machines a b c

@@ -9,6 +9,7 @@ load ../lib/promise
 
 export real_size=1
 
+# bats test_tags=slow
 @test "the guide: six disks on three machines lose the primary, fail over, heal, and get the machine back" {
 	local who line m
 	machines a b c
@@ -217,6 +218,7 @@ export real_size=1
 	dstctl config restore "$config"
 }
 
+# bats test_tags=slow
 @test "after a long outage of a server, the volume is not healthy while the copies move apart" {
 	machines a b c
 	policies spread
@@ -245,6 +247,7 @@ export real_size=1
 	on a volume rebalance v 2>&1 | grep "warning: .* keep two copies on one machine"
 }
 
+# bats test_tags=slow
 @test "without a quorum, the status advises a recovery from the nodes that are left" {
 	machines a b c d w
 	policies spread

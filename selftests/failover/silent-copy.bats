@@ -66,6 +66,7 @@ given_up() { dmesg_since | grep -cE 'node 1 (outdated|reconnecting)' || :; }
 	((ms > 20000)) || equal "the wait" "$ms" "more than 20000"
 }
 
+# bats test_tags=slow
 @test "a link that loses packets keeps its grace time when the connection breaks" {
 	cluster
 	slow_link a b delay 100us loss 15%
@@ -85,5 +86,6 @@ lossy() {
 	equal "times that the copy was given up" "$(given_up)" 0
 }
 
+# bats test_tags=slow
 @test "at 5 % packet loss, a copy is not given up in ten minutes of commits" { lossy --rw=write --bs=4k --fdatasync=1 --rate_iops=20; }
 @test "nor in ten minutes of a stream" { lossy --rw=write --bs=64k --iodepth=4 --rate=300k; }

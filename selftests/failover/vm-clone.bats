@@ -38,6 +38,7 @@ not_restored() {
 	not on "$1" volume show v
 }
 
+# bats test_tags=slow
 @test "with failover, a clone does not attach, even if it could form a quorum with the witness" {
 	original --witness "$(at w)" --failover 10
 	on b volume attach v

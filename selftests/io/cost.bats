@@ -41,13 +41,13 @@ spreads() {
 	quiet v
 }
 
-# bats test_tags=latency
+# bats test_tags=latency,slow
 @test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 1 TiB" {
 	spreads 45 --checksums off
 }
 
 # Each write has a page of the table to itself, which the disks must read and write.
-# bats test_tags=latency
+# bats test_tags=latency,slow
 @test "with checksums they reach 40 %" {
 	spreads 40
 }

@@ -66,7 +66,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	equal hedged "$(hedged)" 0
 }
 
-# bats test_tags=latency
+# bats test_tags=latency,slow
 @test "by default reads are hedged after a late one, and not for ever" {
 	three mirror
 	late 5

@@ -119,7 +119,7 @@ written_ssds() { ssds "$1" && scatter 400 && retry 60 is_written && quiet v; }
 	between written "$(mib_of written)" 128 256
 }
 
-# bats test_tags=latency
+# bats test_tags=latency,slow
 @test "random writes keep their bits, so they wait for no write of the bitmap; the bits go when the load ends" {
 	written_ssds 16
 	load_of --rw=randwrite --iodepth=1 --ramp_time=2 --time_based --runtime=300ms
@@ -135,6 +135,7 @@ written_ssds() { ssds "$1" && scatter 400 && retry 60 is_written && quiet v; }
 	equal "dirty after a stop" "$(mib_of dirty)" 0
 }
 
+# bats test_tags=slow
 @test "the dirty limit bounds what a crash leaves to compare, and the nodes store it" {
 	written_ssds 32
 	run -2 dstctl volume set v --dirty-limit 10
@@ -188,6 +189,7 @@ heat() {
 	dstctl volume resume v
 }
 
+# bats test_tags=slow
 @test "the background zeroing waits at the dirty limit, and ends all the same" {
 	ssds 16
 	warning_allow 'the dirty limit is 5G'

@@ -336,6 +336,7 @@ simdisk() { echo "$*" > /sys/module/simdisk/parameters/command; }
 	wait "$background"
 }
 
+# bats test_tags=slow
 @test "a stream does not keep a large first write out of the batches" {
 	beside_stream
 	took dd if=/dev/zero of=/dev/dst/v bs=16M seek=256 count=1 oflag=direct status=none

@@ -26,6 +26,7 @@ busy_mirror() {
 	done
 }
 
+# bats test_tags=slow
 @test "no class of I/O priority starves another one, or costs a copy" {
 	local classes longest
 	busy_mirror

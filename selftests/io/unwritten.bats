@@ -391,6 +391,7 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	[ $((tenth * 100 / took)) -lt 20 ]
 }
 
+# bats test_tags=slow
 @test "a first write flushes its zeroes on all holders, although they are more than one round takes" {
 	local trace=/sys/kernel/tracing nodes=() i
 	policies spread

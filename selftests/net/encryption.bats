@@ -34,7 +34,7 @@ debug() {
 	status_says "link to $far: encrypted"
 }
 
-# bats test_tags=latency
+# bats test_tags=latency,slow
 @test "a write after a pause does not wait for a delayed ACK" {
 	local fio=(fio --name=writes --filename=/dev/dst/v --direct=1 --rw=write --output-format=json) us
 	[ "${DST_KERNEL-}" = uml ] || skip "it measures time, so it needs virtual time"

@@ -196,6 +196,7 @@ lose() {
 	reads $((513 << 12))
 }
 
+# bats test_tags=slow
 @test "the advice for a full list of lost sectors works" {
 	mib=40 size=60M coded 2 1 3
 	dstctl node suspend v 0

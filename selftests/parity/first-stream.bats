@@ -50,6 +50,7 @@ streams() {
 	has_data
 }
 
+# bats test_tags=slow
 @test "after a power cut in the stream and the loss of two disks, each block is new or zero" {
 	local cut
 	for cut in 2 5 9 14 20 28; do

@@ -94,27 +94,51 @@ walk() {
 	consistent
 }
 
+# bats test_tags=slow
 @test "walk 1: 2+1 on 5" { walk 2 1 5 1; }
+# bats test_tags=slow
 @test "walk 2: 2+2 on 5" { walk 2 2 5 2; }
+# bats test_tags=slow
 @test "walk 3: 3+1 on 4" { walk 3 1 4 3; }
+# bats test_tags=slow
 @test "walk 4: 2+1 on 3" { walk 2 1 3 4; }
+# bats test_tags=slow
 @test "walk 5: 2+1 on 5" { walk 2 1 5 5; }
+# bats test_tags=slow
 @test "walk 6: 2+2 on 5" { walk 2 2 5 6; }
+# bats test_tags=slow
 @test "walk 7: 3+1 on 4" { walk 3 1 4 7; }
+# bats test_tags=slow
 @test "walk 8: 2+1 on 3" { walk 2 1 3 8; }
+# bats test_tags=slow
 @test "walk 9: 2+1 on 5" { walk 2 1 5 9; }
+# bats test_tags=slow
 @test "walk 10: 2+2 on 5" { walk 2 2 5 10; }
+# bats test_tags=slow
 @test "walk 11: 3+1 on 4" { walk 3 1 4 11; }
+# bats test_tags=slow
 @test "walk 12: 2+1 on 3" { walk 2 1 3 12; }
+# bats test_tags=slow
 @test "walk 13: 2+1 on 5" { walk 2 1 5 13; }
+# bats test_tags=slow
 @test "walk 14: 2+2 on 5" { walk 2 2 5 14; }
+# bats test_tags=slow
 @test "walk 15: 3+1 on 4" { walk 3 1 4 15; }
+# bats test_tags=slow
 @test "walk 16: 2+1 on 3" { walk 2 1 3 16; }
+# bats test_tags=slow
 @test "walk 17: 2+1 on 5" { walk 2 1 5 17; }
+# bats test_tags=slow
 @test "walk 18: 2+2 on 5" { walk 2 2 5 18; }
+# bats test_tags=slow
 @test "walk 19: 3+1 on 4" { walk 3 1 4 19; }
+# bats test_tags=slow
 @test "walk 20: 2+1 on 3" { walk 2 1 3 20; }
+# bats test_tags=slow
 @test "walk 21: 2+1 on 5" { walk 2 1 5 21; }
+# bats test_tags=slow
 @test "walk 22: 2+2 on 5" { walk 2 2 5 22; }
+# bats test_tags=slow
 @test "walk 23: 3+1 on 4" { walk 3 1 4 23; }
+# bats test_tags=slow
 @test "walk 24: 2+1 on 3" { walk 2 1 3 24; }

@@ -203,6 +203,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	cmp -n 4096 "$old" "$BATS_TEST_TMPDIR/image"
 }
 
+# bats test_tags=slow
 @test "a recovery loses what its dry run has said, although the journal can't be read" {
 	size=20M coded 2 1 6
 	patterns 20

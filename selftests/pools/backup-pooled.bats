@@ -15,6 +15,7 @@ backs_up() {
 }
 change() { dd if=/dev/urandom of="$(device a)" bs=128k count=1 seek=$(($1 * 8)) oflag=direct conv=fsync status=none; }
 
+# bats test_tags=slow
 @test "backups follow writes and discards, and begin again after damage, a new base or a new size" {
 	pools a
 	on a volume create v --size 20M --on a

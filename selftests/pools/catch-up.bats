@@ -17,6 +17,7 @@ notes() { local m; for m; do inside "$m" cat /etc/dst/cluster.json; done | jq -s
 is_syncing() { on "$1" pool show v --json | jq -e '.copies[0].export.copy == "syncing"'; }
 unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do flock -n $lock true || exit; done'; }
 
+# bats test_tags=slow
 @test "a machine catches up at its boot on deletions, renames and sizes" {
 	pools a b w
 	on a volume create first --size 8M --on a,b --witness-on w --failover 10
@@ -47,6 +48,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	intact b
 }
 
+# bats test_tags=slow
 @test "a machine that was cut off catches up with the next command, or with another machine's timer" {
 	pools a b
 	on a volume create v --size 8M --on a,b
@@ -66,6 +68,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	[ ! -e "$BATS_TEST_TMPDIR/ssh" ]
 }
 
+# bats test_tags=slow
 @test "a copy with writes that a forced delete could not see stays until a person gives it up" {
 	warning_allow 'so it stays there'
 	pools a b
@@ -102,6 +105,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	intact a
 }
 
+# bats test_tags=slow
 @test "a living machine without ssh stops each change, until it has a name that works" {
 	local command
 	pools a b w
@@ -123,6 +127,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	equal grace "$(on a volume show v --json | jq .grace_ms)" 7000
 }
 
+# bats test_tags=slow
 @test "each pool gets another address, while the volumes run and while they are down" {
 	local m
 	warning_allow 'does not use this address yet'
@@ -145,6 +150,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	equal notes "$(notes a b w)" 0
 }
 
+# bats test_tags=slow
 @test "a volume is renamed while it is open, keeps its snapshots, and gets further copies" {
 	pools a b
 	on a volume create old --size 8M --on a

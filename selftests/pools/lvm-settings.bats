@@ -21,6 +21,7 @@ disks() { on a pool show --json | jq -r '.pool.disks | join(" ")'; }
 renamed() { crash a; inside a sed -i "s,\"${pv[a]}\",\"$1\"," /etc/dst/pool.json; }
 listed() { lvm lvmdevices | awk '{ print $2 }' | sort | xargs; }
 
+# bats test_tags=slow
 @test "a pool works with other settings for output, activation and new thin pools" {
 	hosts a b
 	lvm_conf "$other_output"'
@@ -107,6 +108,7 @@ listed() { lvm lvmdevices | awk '{ print $2 }' | sort | xargs; }
 	[[ $output == *'system ID a with local system ID other'* ]]
 }
 
+# bats test_tags=slow
 @test "a host name that is a loopback address is refused, and so is a loopback address among several machines" {
 	hosts a b
 	sed "s/^${ip[a]} a\$/127.0.1.1 a/" /etc/hosts > "$BATS_TEST_TMPDIR/hosts"

@@ -31,6 +31,7 @@ local_mirror() {
 	put "$old" /dev/dst/data
 }
 
+# bats test_tags=slow
 @test "the guide scrubs, suspends, enlarges and reboots a volume in pools" {
 	quick_start --failover 15
 	all_well alpha beta
@@ -55,6 +56,7 @@ local_mirror() {
 	all_well alpha beta
 }
 
+# bats test_tags=slow
 @test "the guide turns failover on, changes the roles, and creates a shared volume" {
 	page=failover.md
 	warning_allow 'vms is shared'

@@ -24,6 +24,7 @@ with_hdd() {
 groups() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S "lv_name=~^dst-${1:-v}- && lv_tags=dst.role=data" 2> /dev/null | xargs; }
 no_leftovers() { equal leftovers "$(lvs "${_only_loops[@]}" --noheadings -o lv_name -S 'lv_name=~^dst.move' 2> /dev/null)" ""; }
 
+# bats test_tags=slow
 @test "a volume lies in the pools of its class, and so do its snapshots, its clones and its new nodes" {
 	warning_allow 'keeps its snapshots'
 	with_hdd a b c
@@ -58,6 +59,7 @@ no_leftovers() { equal leftovers "$(lvs "${_only_loops[@]}" --noheadings -o lv_n
 	intact c
 }
 
+# bats test_tags=slow
 @test "the commands for disks find their pool, and the access applies to all pools" {
 	local more new
 	more=$(loop_disk more 64M) new=$(loop_disk new 64M)
@@ -88,6 +90,7 @@ no_leftovers() { equal leftovers "$(lvs "${_only_loops[@]}" --noheadings -o lv_n
 	all_well a
 }
 
+# bats test_tags=slow
 @test "a volume changes its class while it is written" {
 	local writer
 	with_hdd a b c
@@ -119,6 +122,7 @@ no_leftovers() { equal leftovers "$(lvs "${_only_loops[@]}" --noheadings -o lv_n
 	intact b
 }
 
+# bats test_tags=slow
 @test "a copy goes to another machine if its own lacks the class, and a single copy moves, too" {
 	with_hdd a c
 	pair
@@ -135,6 +139,7 @@ no_leftovers() { equal leftovers "$(lvs "${_only_loops[@]}" --noheadings -o lv_n
 	all_well a b c w
 }
 
+# bats test_tags=slow
 @test "the timer or a boot ends a move that was killed at any step" {
 	local n=0 class=hdd
 	with_hdd a

@@ -65,6 +65,7 @@ old_snapshots() {
 	got_both_ends "$(device_of c after)" "$new" "$old"
 	got_both_ends "$(device_of "$(on w machine list --json | jq -r '.volumes[] | select(.name == "sent").primary')" sent)" "$new" "$old"
 }
+# bats test_tags=slow
 @test "snapshots are scrubbed, sent, and follow their volume to another machine" { each_release old_snapshots; }
 
 @test "a pool whose file has an unknown key is not taken for lost" {

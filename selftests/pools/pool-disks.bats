@@ -54,6 +54,7 @@ replacing() {
 	moves_data || { cat "$BATS_TEST_TMPDIR/said"; return 1; }
 }
 
+# bats test_tags=slow
 @test "a pool uses added and enlarged disks to their end, and refuses those that do not fit" {
 	with_disks 64 64 32
 	size=$(pool_field size)
@@ -89,6 +90,7 @@ replacing() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a disk leaves while the pool is used and grows, also after a kill and a power cut" {
 	requires module dm_mirror
 	with_disks 80 80 2048
@@ -138,6 +140,7 @@ replacing() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a move stops at an error of either disk, which pvmove would ignore" {
 	requires module dm_mirror
 	with_disks 80 80

@@ -39,6 +39,7 @@ readable() {
 	equal sessions "$(on a export list --json | jq -r '[.[].sessions[].encryption] | unique | join(" ")')" "local on"
 }
 
+# bats test_tags=slow
 @test "a router that changes packets spoils no copy" {
 	pools a b w
 	pair
@@ -57,6 +58,7 @@ readable() {
 	intact b
 }
 
+# bats test_tags=slow
 @test "an operator turns it off and on for one pool, while the volume is written, and that outlasts a boot" {
 	pools a b w
 	pair

@@ -35,6 +35,7 @@ load ../lib/pools
 	intact a
 }
 
+# bats test_tags=slow
 @test "a machine with another pool protocol gets no request, and the error names both versions" {
 	local release command
 	read -r _ release < <(dstctl --version)

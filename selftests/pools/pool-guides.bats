@@ -69,6 +69,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	steps "Delete a volume" 1
 }
 
+# bats test_tags=slow
 @test "the guides change the machines of a volume, and replace its secret" {
 	warning_allow "can't read the pool of"
 	pools alpha beta gamma delta
@@ -97,6 +98,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	kept alpha data
 }
 
+# bats test_tags=slow
 @test "the guide sends snapshots to another cluster and into files" {
 	pools alpha omega
 	mkdir -p /backup
@@ -127,6 +129,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	page=parity.md steps "Make a volume" 1
 }
 
+# bats test_tags=slow
 @test "the guide gives machines a second pool, and moves a volume" {
 	local m
 	declare -gA second
@@ -140,6 +143,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	kept alpha backups
 }
 
+# bats test_tags=slow
 @test "the guide changes the disks of a pool" {
 	requires module dm_mirror
 	sdc=$(loop_disk sdc 64M) sdd=$(loop_disk sdd 64M)
@@ -158,6 +162,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	kept alpha data
 }
 
+# bats test_tags=slow
 @test "the guide starts a second site from its copy and from its snapshot, and fails back" {
 	warning_allow 'has been outdated since' 'may have later writes' 'keeps its snapshots' 'the clone has no copy there' 'may lack snapshots'
 	policies sites
@@ -207,6 +212,7 @@ kept() { has_filling "$(device_of "$@")"; }
 	all_well alpha
 }
 
+# bats test_tags=slow
 @test "the guide shows the encryption of the links, and turns it off and on" {
 	pools alpha beta gamma
 	on alpha volume create data --size 8M --on alpha,beta --witness-on gamma

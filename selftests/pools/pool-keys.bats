@@ -19,6 +19,7 @@ reinstall() {
 	crash "$@"
 }
 
+# bats test_tags=slow
 @test "a pool admits only the key of each volume, also where two groups of pools meet" {
 	pools a b w c
 	inside a strace -f -qq -s 999 -e trace=execve -o "$BATS_TEST_TMPDIR/commands" \
@@ -38,6 +39,7 @@ reinstall() {
 	intact c
 }
 
+# bats test_tags=slow
 @test "a secret is replaced while the volume runs, also after an interruption at each step" {
 	pools a b w c
 	pair
@@ -72,6 +74,7 @@ reinstall() {
 	on a node add v --on c
 }
 
+# bats test_tags=slow
 @test "a machine that has missed a new secret is named in the status, whose command lets it in" {
 	warning_allow 'is locked out'
 	pools a b w
@@ -95,6 +98,7 @@ reinstall() {
 	all_well a b w
 }
 
+# bats test_tags=slow
 @test "the volumes return after one system was installed anew, and after all were" {
 	pools a b w
 	pair --prefer

@@ -15,6 +15,7 @@ warning_allow 'may have lost data in a repair'
 problem() { { on "$1" status --json || :; } | jq -e --arg code "$2" 'first(.[].problems[] | select(.code == $code))'; }
 lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" || { cat "$BATS_TEST_TMPDIR/said"; return 1; }; }
 
+# bats test_tags=slow
 @test "the status names damaged metadata, and the steps for a lost pool mend the volume" {
 	pools a b w
 	pair
@@ -35,6 +36,7 @@ lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" ||
 	all_well a b w
 }
 
+# bats test_tags=slow
 @test "after a repair by LVM, no copy or snapshot is used until a person decides" {
 	pools a b w
 	pair
@@ -68,6 +70,7 @@ lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" ||
 	intact b
 }
 
+# bats test_tags=slow
 @test "a repair of another thin pool in the group leaves the copies in use" {
 	hosts a b
 	pool a
@@ -90,6 +93,7 @@ lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" ||
 	healthy a
 }
 
+# bats test_tags=slow
 @test "a pool whose disk is overwritten gives up its copies, also if their metadata lies elsewhere" {
 	pools a b w
 	pair
@@ -103,6 +107,7 @@ lvm_on() { lvm "${@:2}" -qq --devices "${pv[$1]}" 2> "$BATS_TEST_TMPDIR/said" ||
 	intact a
 }
 
+# bats test_tags=slow
 @test "the last copy in an overwritten pool waits for a person, once" {
 	pools a
 	on a volume create v --size 8M --on a

@@ -68,6 +68,7 @@ warns() { on a status --json | jq -e --arg text "$1" 'any(.[].problems[]; .code 
 	healthy a
 }
 
+# bats test_tags=slow
 @test "a second site reserves room for its snapshot, and renews it without new thin ids" {
 	local ids
 	thin_ids() { lvs "${_only_loops[@]}" --noheadings -o thin_id -O thin_id dst_c | xargs; }
@@ -134,6 +135,7 @@ warns() { on a status --json | jq -e --arg text "$1" 'any(.[].problems[]; .code 
 	healthy a
 }
 
+# bats test_tags=slow
 @test "the metadata takes its reserve, and LVM's writes are durable" {
 	local n
 	bytes=1G pools a

@@ -22,6 +22,7 @@ ids() { on a snapshot list v --json | jq -r 'map(.id) | join(" ")'; }
 	equal size "$(blockdev --getsize64 "$(device a)")" $((8 << 20))
 }
 
+# bats test_tags=slow
 @test "a new volume with the name of a deleted one gets the old snapshots only by their ids" {
 	local old
 	pools a b
@@ -53,6 +54,7 @@ ids() { on a snapshot list v --json | jq -r 'map(.id) | join(" ")'; }
 	intact a
 }
 
+# bats test_tags=slow
 @test "a clone that takes the place of its deleted origin keeps the name of its source" {
 	pools a b
 	on a volume create v --size 8M --on a,b
@@ -65,6 +67,7 @@ ids() { on a snapshot list v --json | jq -r 'map(.id) | join(" ")'; }
 	intact a
 }
 
+# bats test_tags=slow
 @test "a machine that has missed the deletion does not take the old volume for the present one" {
 	local old
 	warning_allow 'will delete its copy'

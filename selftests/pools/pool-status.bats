@@ -30,6 +30,7 @@ copy_of() { on "$1" pool show "$2" --json | jq -r '.copies[0].name'; }
 # grows FIRST COUNT: writes these MiB of v
 grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock oflag=direct conv=fsync status=none; }
 
+# bats test_tags=slow
 @test "each healthy volume has one line, and one with a problem has all" {
 	pools a b w
 	pair
@@ -94,6 +95,7 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	finds a 3 dst_a/pool:degraded:copy-new
 }
 
+# bats test_tags=slow
 @test "a pool warns before it is full, and the advice brings a full one back" {
 	bytes=68M hosts a c
 	pool a --overcommit 2
@@ -125,6 +127,7 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	intact a
 }
 
+# bats test_tags=slow
 @test "a snapshot fills the overcommitted pools of a mirror, and deleting it is enough" {
 	bytes=44M hosts a b
 	pool a --overcommit 2
@@ -144,6 +147,7 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	intact a
 }
 
+# bats test_tags=slow
 @test "a pool warns before its metadata is full, and the advice brings a full one back" {
 	local id=1000 n
 	hosts a b c

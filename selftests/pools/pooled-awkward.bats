@@ -9,6 +9,7 @@ load ../lib/machines
 load ../lib/pools
 export BATS_TEST_TIMEOUT=600
 
+# bats test_tags=slow
 @test "a primary without a copy, and nodes with other addresses, are found" {
 	pools a b w c
 	on a volume create v --size 8M --on a,b --witness-on w
@@ -22,6 +23,7 @@ export BATS_TEST_TIMEOUT=600
 	refused 'has node 1' on a node add v --on b
 }
 
+# bats test_tags=slow
 @test "a replace says so if the old machine has become the primary" {
 	pools a b c w
 	pair
@@ -37,6 +39,7 @@ export BATS_TEST_TIMEOUT=600
 	equal copies "$(holders)" "a c w"
 }
 
+# bats test_tags=slow
 @test "a copy whose disk takes no writes is replaced, and does not keep its volume from being deleted" {
 	warning_allow 'going on without the pool' 'as soon as it can' 'so it stays there'
 	pools a b c
@@ -52,6 +55,7 @@ export BATS_TEST_TIMEOUT=600
 	equal copies "$(holders)" b
 }
 
+# bats test_tags=slow
 @test "config save keeps what the pool does not start: a standby on the witness, and a logical volume with a similar name" {
 	pools a b w
 	pair

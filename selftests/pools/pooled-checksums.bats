@@ -50,6 +50,7 @@ rot() { raw=1 spoil "$(on "$1" pool show v --json | jq -r ".copies[0].device")" 
 	intact a
 }
 
+# bats test_tags=slow
 @test "a rollback and a clone take a damaged block of a snapshot from the other machine" {
 	pools a b
 	on a volume create v --size 8M --on a,b
@@ -79,6 +80,7 @@ rot() { raw=1 spoil "$(on "$1" pool show v --json | jq -r ".copies[0].device")" 
 	[[ $output == *"can't read 64k of the snapshot"* ]]
 }
 
+# bats test_tags=slow
 @test "a rollback goes on without a machine that can't clone its snapshot" {
 	local m lv
 	warning_allow 'trying again with the snapshot' 'NOT backed up'

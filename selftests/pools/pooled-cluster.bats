@@ -36,6 +36,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	refused 'its witness: .*c does not answer' on a volume create late --size 8M
 }
 
+# bats test_tags=slow
 @test "a machine that is long away with nodes that do not heal still counts for a new volume" {
 	pools a b c
 	on a machine add b
@@ -48,6 +49,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	refused 'its witness: .*c does not answer' on a volume create late --size 8M
 }
 
+# bats test_tags=slow
 @test "copies and clones fill the zones evenly, and a rebalance gives a new machine its share" {
 	local n
 	bytes=1G pools a b c d w
@@ -81,6 +83,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	all_well a b c w
 }
 
+# bats test_tags=slow
 @test "a machine without a copy shows, changes and attaches a volume" {
 	warning_allow 'keeps its snapshots'
 	pools a b w c
@@ -116,6 +119,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	equal copies "$(holders)" c
 }
 
+# bats test_tags=slow
 @test "a machine without a copy never guesses which volume of a name is meant" {
 	pools a b w
 	on a volume create v --size 8M --on a
@@ -134,6 +138,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	equal copies "$(holders)" ""
 }
 
+# bats test_tags=slow
 @test "a volume with spread or parity reserves its share, and keeps its room through each change" {
 	local options
 	policies spread
@@ -153,6 +158,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 	done
 }
 
+# bats test_tags=slow
 @test "shares grow for more copies, and on a machine that has missed a growth" {
 	warning_allow 'gets the new size' 'will keep only 2'
 	policies spread

@@ -12,6 +12,7 @@ export BATS_TEST_TIMEOUT=600
 # advised MACHINE CODE: runs the commands of this problem
 advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.code? == \"$2\").commands[]")"; }
 
+# bats test_tags=slow
 @test "a shared volume may be open on a machine that has no copy, or that ssh does not reach" {
 	warning_allow 'is shared' "can't take over now"
 	pools a b w c
@@ -26,6 +27,7 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	equal copies "$(holders)" ""
 }
 
+# bats test_tags=slow
 @test "a machine whose copy was replaced says so, and deletes no other copy" {
 	warning_allow 'will delete its former copy'
 	pools a b w c
@@ -46,6 +48,7 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	intact a
 }
 
+# bats test_tags=slow
 @test "the first site returns after a start at the second one, deletes nothing there, and gets the volume back" {
 	warning_allow 'has been outdated since'
 	policies sites

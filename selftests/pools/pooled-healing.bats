@@ -81,6 +81,7 @@ begin_slowly() {
 	wait "$listener"
 }
 
+# bats test_tags=slow
 @test "a volume with two copies and no witness heals" {
 	warning_allow 'will keep only 1'
 	pools a b c
@@ -130,6 +131,7 @@ begin_slowly() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a machine that returns during the rebuild keeps its copy" {
 	cluster c
 	begin_slowly
@@ -145,6 +147,7 @@ begin_slowly() {
 	intact b
 }
 
+# bats test_tags=slow
 @test "a rebuild goes to another machine if the new one dies too, and a person can choose the machine" {
 	warning_allow 'will delete its former copy'
 	cluster c d e
@@ -162,6 +165,7 @@ begin_slowly() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a machine without the services does not stand by, and the copy returns to one that has them" {
 	local m
 	cluster c
@@ -185,6 +189,7 @@ begin_slowly() {
 	intact b
 }
 
+# bats test_tags=slow
 @test "a new pool on the same machine gets its copy back, also that of a primary without failover" {
 	warning_allow 'will delete its former copy'
 	cluster
@@ -200,6 +205,7 @@ begin_slowly() {
 	intact b
 }
 
+# bats test_tags=slow
 @test "a lost shard is rebuilt, but a second site is left alone" {
 	policies spread sites
 	pools a b w c d e
@@ -217,6 +223,7 @@ begin_slowly() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a primary rebuilds a lost copy before a lost witness" {
 	cluster c
 	on a volume create later --size 8M --on a,w --witness-on b
@@ -225,6 +232,7 @@ begin_slowly() {
 	[[ ${lines[0]} == 'later: the copy on w '* && $output == *'v: the witness on w '* ]]
 }
 
+# bats test_tags=slow
 @test "a mistyped command keeps a rebuild, and a late maintenance keeps the old node" {
 	warning_allow 'learns of this'
 	cluster c
@@ -242,6 +250,7 @@ begin_slowly() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a machine that has lost its disk and its sshd is healed away, although its kernel answers" {
 	cluster c
 	on b volume stop v
@@ -255,6 +264,7 @@ begin_slowly() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "a witness leaves its machine to a lost copy that has no other place in its zone" {
 	warning_allow 'learns of this'
 	cluster c

@@ -10,6 +10,7 @@ load ../lib/pools
 
 warning_allow 'is not ready, and starts no volume' 'is half deleted'
 
+# bats test_tags=slow
 @test "create and delete" {
 	local n
 	pools a b w
@@ -25,6 +26,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	equal steps $n 9
 }
 
+# bats test_tags=slow
 @test "a volume that was used before its creation had ended keeps its data" {
 	pools a b w
 	killed 4 volume create v --size 20M --on a,b --witness-on w --failover 10
@@ -40,6 +42,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	intact a
 }
 
+# bats test_tags=slow
 @test "a volume that is half deleted is reported, and can be kept" {
 	pools a
 	on a volume create v --size 8M --on a
@@ -61,6 +64,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	intact a
 }
 
+# bats test_tags=slow
 @test "the primary is not healthy while the next boot would leave another copy out" {
 	pools a b
 	killed 4 volume create v --size 8M --on b,a
@@ -73,6 +77,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	run -3 on b status
 }
 
+# bats test_tags=slow
 @test "a replace is completed after a resize" {
 	pools a b c
 	on a volume create v --size 20M --on a,b
@@ -82,6 +87,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	equal copies "$(holders)" "a c"
 }
 
+# bats test_tags=slow
 @test "add and remove" {
 	local n node
 	pools a b
@@ -98,6 +104,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	intact a
 }
 
+# bats test_tags=slow
 @test "resize" {
 	local n
 	pools a b w
@@ -111,6 +118,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	intact a
 }
 
+# bats test_tags=slow
 @test "replace" {
 	local n to=(b c) node=1
 	pools a b c w
@@ -128,6 +136,7 @@ warning_allow 'is not ready, and starts no volume' 'is half deleted'
 	intact "${to[n % 2]}"
 }
 
+# bats test_tags=slow
 @test "a clone is not exported before it has its own identity, also after a power loss" {
 	local bin=$BATS_TEST_TMPDIR/bin
 	pools a

@@ -12,6 +12,7 @@ export BATS_TEST_TIMEOUT=600
 # layout MACHINE: prints the settings of v, and the role and the zone of each node
 layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes | map([.witness, .zone, .asynchronous]) | sort)]'; }
 
+# bats test_tags=slow
 @test "a missing link between two other machines is named and leaves nothing, and a witness becomes a copy and back" {
 	warning_allow 'this deletes the copy' 'copies, and will keep only'
 	pools a b w
@@ -38,6 +39,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	inside w rm -r /etc/dst/services
 }
 
+# bats test_tags=slow
 @test "an evacuation moves the copy of an open volume, which still starts at boot, and takes the snapshots along" {
 	warning_allow 'will delete its former copy' "can't read the pool of"
 	pools a b c d
@@ -68,6 +70,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	has_filling "$(on c snapshot open v lone)"
 }
 
+# bats test_tags=slow
 @test "a failback restores the volume, from a started copy and from a started snapshot" {
 	local before source
 	policies sites
@@ -120,14 +123,17 @@ witness_move_outlasts() {
 }
 has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and .state == "in-sync")) | length')" = 2 ]; }
 
+# bats test_tags=slow
 @test "a standby takes over while the witness is replaced, and a repetition removes the old witness" {
 	witness_move_outlasts node replace v 2 --on c
 }
 
+# bats test_tags=slow
 @test "the same holds for the evacuation of the witness" {
 	witness_move_outlasts machine evacuate w --to c
 }
 
+# bats test_tags=slow
 @test "the next primary finds a new witness, although the old primary died while it added it" {
 	pools a b c w
 	pair
@@ -144,6 +150,7 @@ has_two_witnesses() { [ "$(on a node show v --json | jq 'map(select(.witness and
 	all_well a b c
 }
 
+# bats test_tags=slow
 @test "node replace --on gives a node its address again, and can be repeated during the resync" {
 	local before witness
 	pools a b w

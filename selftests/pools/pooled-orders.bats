@@ -16,6 +16,7 @@ interrupted() {
 	[[ $(holders) == *c* ]]
 }
 
+# bats test_tags=slow
 @test "the timer completes an evacuation, also of a volume that had to wait for its turn" {
 	local n
 	pools a b w c
@@ -37,6 +38,7 @@ interrupted() {
 	intact c
 }
 
+# bats test_tags=slow
 @test "a replacement whose new machine dies is undone, and another one is completed" {
 	warning_allow 'will delete its former copy'
 	pools a b w c d
@@ -60,6 +62,7 @@ interrupted() {
 	intact d
 }
 
+# bats test_tags=slow
 @test "an evacuation goes on to the next machine after a refusal, although sshd drops connections" {
 	local n
 	warning_allow "can't connect to the pool"
@@ -80,6 +83,7 @@ interrupted() {
 	equal copies "$(holders)" "a a a d d d"
 }
 
+# bats test_tags=slow
 @test "a dry run tells the moves that an interrupted evacuation has begun or planned" {
 	local n
 	pools a b c
@@ -93,6 +97,7 @@ interrupted() {
 	equal targets "$(jq -j '.volumes[].to' "$BATS_TEST_TMPDIR/plan")" ccccc
 }
 
+# bats test_tags=slow
 @test "refused commands leave the primary and an earlier replacement alone" {
 	pools a b w c d
 	pair

@@ -34,6 +34,7 @@ export BATS_TEST_TIMEOUT=600
 	on b volume scrub copy --wait
 }
 
+# bats test_tags=slow
 @test "full pools fail only first writes, and after a discard the volume returns by itself" {
 	local m
 	policies spread
@@ -50,6 +51,7 @@ export BATS_TEST_TIMEOUT=600
 	intact a
 }
 
+# bats test_tags=slow
 @test "a pool with a snapshot or a clone of shards promises no more than it has" {
 	local m large=(volume create large --size 400M --on a)
 	warning_allow 'keeps its snapshots'

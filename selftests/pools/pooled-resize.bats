@@ -13,6 +13,7 @@ pool_mib() { on "$1" pool show --json | jq ".pool.$2 / 1048576 | floor"; }
 # random_at DEVICE MIB COUNT: writes random data there
 random_at() { dd if=/dev/urandom of="$1" bs=1M seek="$2" count="$3" iflag=fullblock oflag=direct conv=fsync status=none; }
 
+# bats test_tags=slow
 @test "a shared clone of a small template grows during its resync, on both machines at once" {
 	hosts a b w
 	for m in a b w; do pool $m --overcommit 1000; done
@@ -36,6 +37,7 @@ random_at() { dd if=/dev/urandom of="$1" bs=1M seek="$2" count="$3" iflag=fullbl
 	all_well a b w
 }
 
+# bats test_tags=slow
 @test "a shrink gives room back, but no data, and a refused growth keeps none" {
 	pools a b w
 	pair
@@ -71,6 +73,7 @@ resize_without_b() {
 	all_well a b w
 }
 
+# bats test_tags=slow
 @test "a machine that has missed a growth or a shrink follows when it returns" {
 	pools a b w
 	pair

@@ -91,6 +91,7 @@ load ../lib/pools
 	equal copies "$(holders)" ""
 }
 
+# bats test_tags=slow
 @test "a pool grows, can be taken again, and holds terabytes" {
 	warning_allow 'will delete its former copy'
 	bytes=8G hosts a b c d
@@ -135,6 +136,7 @@ load ../lib/pools
 	intact w
 }
 
+# bats test_tags=slow
 @test "a volume on one machine gets a copy, a witness and failover while it is open, and loses a node again" {
 	warning_allow 'copies, and will keep only'
 	pools a b w
@@ -160,6 +162,7 @@ load ../lib/pools
 	intact b
 }
 
+# bats test_tags=slow
 @test "a machine with a new pool gets its copy again" {
 	pools a b w
 	pair
@@ -175,6 +178,7 @@ load ../lib/pools
 	intact b
 }
 
+# bats test_tags=slow
 @test "what a delete has left on a machine never harms a new volume with that name" {
 	warning_allow 'as soon as it can' 'so it stays there'
 	pools a b w
@@ -191,6 +195,7 @@ load ../lib/pools
 	intact a
 }
 
+# bats test_tags=slow
 @test "a delete leaves no saved entry and no services" {
 	warning_allow 'is left out of'
 	pools a
@@ -204,6 +209,7 @@ load ../lib/pools
 	not on a volume services v
 }
 
+# bats test_tags=slow
 @test "the thin pool begins with a superblock, and is no node" {
 	pools a
 	on a volume create v --size 8M --on a
@@ -214,6 +220,7 @@ load ../lib/pools
 	intact a
 }
 
+# bats test_tags=slow
 @test "two machines create one name at the same time" {
 	pools a b
 	background on a volume create v --size 8M --on a,b
@@ -223,6 +230,7 @@ load ../lib/pools
 	equal copies "$(holders)" "a b"
 }
 
+# bats test_tags=slow
 @test "a pool zeroes its chunks again when it starts, because its copies rely on that" {
 	warning_allow 'did not zero its new chunks'
 	pools a b w

@@ -72,6 +72,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	same_bytes /dev/dst/new "$(device c)"
 }
 
+# bats test_tags=slow
 @test "the second site does not stand by, and follows a resize, a replacement and a delete" {
 	pools a b c d
 	run -2 on a volume create v --size 20M --on a --async-on c,d
@@ -95,6 +96,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	equal left "$(holders)$(snapshots)" ""
 }
 
+# bats test_tags=slow
 @test "a volume that runs gets a second site, and keeps its parameters" {
 	pools a c d
 	on a volume create v --size 8M --on a --policy mirror --param retry=60
@@ -109,6 +111,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	has_filling "$(on c snapshot open v auto-c)"
 }
 
+# bats test_tags=slow
 @test "a copy keeps its snapshot while that is open, and starts the volume if it is whole" {
 	local id
 	pools a c
@@ -133,6 +136,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	[[ $(on c snapshot list v 2> /dev/null) == *before-forced-start* ]]
 }
 
+# bats test_tags=slow
 @test "a nearly full pool renews the snapshot, and a full one keeps the last" {
 	local id mb
 	warning_allow 'so the clone has no copy there' 'as soon as it can' 'so it stays there' 'keeps its snapshots'

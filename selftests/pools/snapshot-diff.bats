@@ -30,6 +30,7 @@ step() {
 	dd if="$dev" bs=1M iflag=direct status=none | cmp "$file"
 }
 
+# bats test_tags=slow
 @test "writes, discards, a resync, and a volume that grows and shrinks" {
 	local n=0 last='' dev copied
 	pools a b w

@@ -62,6 +62,7 @@ interrupted() {
 	all_well a b w
 }
 
+# bats test_tags=slow
 @test "an unfinished rollback is not served after a failover, and the advice completes it" {
 	warning_allow 'the list may lack'
 	pools a b w
@@ -84,6 +85,7 @@ interrupted() {
 	equal data "$(sum b)" "$two"
 }
 
+# bats test_tags=slow
 @test "a second site does not serve an unfinished rollback until a person aborts it" {
 	warning_allow 'has been outdated since'
 	policies sites
@@ -113,6 +115,7 @@ interrupted() {
 	intact c
 }
 
+# bats test_tags=slow
 @test "a shared volume with parity rolls back when no machine has it open" {
 	warning_allow 'is shared'
 	policies spread
@@ -127,6 +130,7 @@ interrupted() {
 	all_well a b c
 }
 
+# bats test_tags=slow
 @test "a rollback outlasts a reboot, handles other sizes, and its snapshot can be cloned" {
 	local saved
 	pools a
@@ -151,6 +155,7 @@ interrupted() {
 	cmp "$(device a)" "$(device_of a old)"
 }
 
+# bats test_tags=slow
 @test "without room to keep the present state, a rollback needs --no-snapshot" {
 	local free
 	pools a

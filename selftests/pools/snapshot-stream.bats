@@ -52,6 +52,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	equal left "$(on b snapshot list copy --json | jq -r '.[].snapshot' | xargs)" "s4 s5"
 }
 
+# bats test_tags=slow
 @test "a stream that is cut goes on from its token, and a bad one changes nothing" {
 	local token
 	pools a b
@@ -98,6 +99,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	all_well b
 }
 
+# bats test_tags=slow
 @test "two senders leave a snapshot closed, and a difference without room for its snapshot is refused at once" {
 	local first
 	pools a
@@ -120,6 +122,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	dd if="$(device_of a copy)" bs=1M iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/one"
 }
 
+# bats test_tags=slow
 @test "a snapshot with parity is sent, into a volume with failover" {
 	policies spread
 	pools a b c
@@ -145,6 +148,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	all_well a b c
 }
 
+# bats test_tags=slow
 @test "the restricted key takes no stream for requests, and a key for 'receive' works" {
 	pools a b
 	on a volume create v --size 8M --on a
@@ -158,6 +162,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	arrived one
 }
 
+# bats test_tags=slow
 @test "a schedule keeps the snapshots of a stream that was cut" {
 	local hour
 	[ "${DST_KERNEL-}" = uml ] || skip "it sets the clock"
@@ -179,6 +184,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	on a snapshot send v scheduled-20270301-0{1,2}10 --resume "$(on b snapshot receive copy --token)" | on b snapshot receive copy
 }
 
+# bats test_tags=slow
 @test "data beyond 32 bits of bytes and of sectors is sent, scrubbed, and follows its volume" {
 	local places=(0 4095M 5G 2047G 2500G $((3 * 2 ** 40 - 2 ** 20))) at name
 	# samples DEVICE: prints a sum of what it has at each place, and behind that
@@ -216,6 +222,7 @@ volumes() { on b volume list --json | jq -r '.[].name' | xargs; }
 	arrived one
 }
 
+# bats test_tags=slow
 @test "a new volume has the block size of its source, unless the command names another" {
 	pools a b
 	on a volume create v --size 8M --on a

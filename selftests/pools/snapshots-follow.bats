@@ -54,6 +54,7 @@ used() { on "$1" pool show --json | jq .pool.used; }
 	cmp "$(device c)" "$BATS_TEST_TMPDIR/one"
 }
 
+# bats test_tags=slow
 @test "an evacuation takes along the snapshots of a deleted volume, and twins make a clone with two copies" {
 	warning_allow 'keeps its snapshots' 'copies have this snapshot' 'as soon as it can'
 	pools a b c
@@ -79,6 +80,7 @@ used() { on "$1" pool show --json | jq .pool.used; }
 	all_well a c
 }
 
+# bats test_tags=slow
 @test "the scrub finds damage in a snapshot, reads shared blocks once, and each copy is mended from the other" {
 	local m
 	warning_allow 'damaged here'
@@ -107,6 +109,7 @@ used() { on "$1" pool show --json | jq .pool.used; }
 	all_well a b
 }
 
+# bats test_tags=slow
 @test "one command takes a snapshot of volumes with different primaries at one instant, or none" {
 	local first second
 	policies spread
@@ -138,6 +141,7 @@ for count in itertools.count(1):
 	[[ $output == *far@all*far@taken*v@all*wide@all*"each machine has a part" && $output != *v@taken* ]]
 }
 
+# bats test_tags=slow
 @test "a schedule follows the primary, catches up, deletes only its own snapshots, and tells of a failure" {
 	local hour
 	[ "${DST_KERNEL-}" = uml ] || skip "it sets the clock"

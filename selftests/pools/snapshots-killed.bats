@@ -8,6 +8,7 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/pools
 
+# bats test_tags=slow
 @test "snapshot create, rename and delete" {
 	local n
 	pools a b
@@ -27,6 +28,7 @@ load ../lib/pools
 	equal snapshots "$(snapshots)" "a a a a b b b b"
 }
 
+# bats test_tags=slow
 @test "clone" {
 	local n options=(--witness-on w --failover 10)
 	pools a b w

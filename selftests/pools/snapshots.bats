@@ -56,6 +56,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	all_well a b w
 }
 
+# bats test_tags=slow
 @test "snapshots outlive their volume, are no nodes, and bring it back under its name" {
 	local dev
 	warning_allow 'listed as changed'
@@ -98,6 +99,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	intact a
 }
 
+# bats test_tags=slow
 @test "one copy of a snapshot restores terabytes on new machines, after all others are lost" {
 	local m
 	warning_allow 'min_copies is lower than in the snapshot'
@@ -120,6 +122,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	got "$BATS_TEST_TMPDIR/data" "$(device_of c new)" 2000000
 }
 
+# bats test_tags=slow
 @test "a machine that is away misses a snapshot, and what it keeps is never taken for a later one" {
 	warning_allow 'listed as changed' 'as soon as it can' 'copies have this snapshot'
 	pools a b c
@@ -141,6 +144,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	has_filling "$(on c snapshot open v one)"
 }
 
+# bats test_tags=slow
 @test "a snapshot that misses its quiesce is removed, and can't be accepted" {
 	local name
 	pools a b
@@ -160,6 +164,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	has_filling "$(device_of a x)"
 }
 
+# bats test_tags=slow
 @test "a pool that snapshots have filled takes no more, keeps them intact, and recovers when one is deleted" {
 	bytes=64M hosts a
 	pool a --overcommit 2
@@ -177,6 +182,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	has_filling "$(on a snapshot open v two)"
 }
 
+# bats test_tags=slow
 @test "with udev, an open snapshot can be mounted, but the label of the volume never leads to it" {
 	local dev mnt=$BATS_TEST_TMPDIR/mnt
 	pools a
@@ -208,6 +214,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	on a volume delete v
 }
 
+# bats test_tags=slow
 @test "a clone from one copy gets the copies of its origin, and says how to get min_copies back" {
 	warning_allow 'min_copies is lower than in the snapshot'
 	policies spread
@@ -222,6 +229,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	on a volume set x --param min_copies=2
 }
 
+# bats test_tags=slow
 @test "the snapshot of a volume that nearly fills its pool starts" {
 	local mb first
 	bytes=80M hosts a

@@ -62,6 +62,7 @@ fs_bytes() { df -B 1 --output=size "$fs" | tail -n 1; }
 used_are() { dstctl node show v --json | jq -e --argjson size "$(volume_field v size)" "map(.used) | debug | $1"; }
 has_healed() { volume_is v least_copies 2 && volume_is v moving false; }
 
+# bats test_tags=slow
 @test "a mounted file system goes from one disk to a mirror, spreads over five machines, loses one, heals and grows" {
 	local type=xfs before m
 	[ "${DST_KERNEL-}" != uml ] || type=ext4

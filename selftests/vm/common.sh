@@ -17,9 +17,6 @@ debug_tests="churn"
 # Test files that need two CPUs that run at the same time. They run only if both KERNELS and TESTS name them.
 # shellcheck disable=SC2034 # likewise
 parallel_tests="parallel"
-# Test files that are too slow for CI. They run only in the same way.
-# shellcheck disable=SC2034 # likewise
-long_tests="pooled-killed snapshots-killed random-operator"
 
 # The outermost script of this run, or the make that has started it.
 if [ -z "${DST_RUN-}" ]; then
