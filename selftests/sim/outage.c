@@ -34,6 +34,7 @@ struct change {
 static u64 random_state;
 static u8 *expected;
 static bool was_given_up; /* the far copy, since the outage began */
+static bool was_dropped; /* it was out of service */
 
 static unsigned int pick(u64 limit)
 {
@@ -44,6 +45,7 @@ static struct status look(void)
 {
 	volume.status = volume_status((unsigned int)volume.home);
 	was_given_up |= volume.status.outdated & BIT(FAR);
+	was_dropped |= !(volume.status.in_sync & BIT(FAR));
 	return volume.status;
 }
 
@@ -82,9 +84,10 @@ static struct change draw_change(unsigned int extent)
 
 	if (!pick(2))
 		return change;
-	change.verb = pick(4) ? DISCARD : ZERO;
+	change.verb = pick(3) ? DISCARD : ZERO;
 	change.fill = 0;
-	if (pick(2)) {
+	/* DST may ignore a smaller discard. */
+	if (change.verb == DISCARD || pick(2)) {
 		change.range[0] = (u64)extent * SLOT;
 		change.range[1] = SLOT;
 	}
@@ -189,25 +192,26 @@ static void copy_falls_silent(void)
 	expect_in_sync(5);
 }
 
-static void expect_patience(unsigned int m, double seconds)
+static void expect_patience(unsigned int m, double seconds, const bool *is_impatient)
 {
 	pid_t load;
 
 	isolate(m, 1);
 	load = write_somewhere(60);
 	watch_until(now() + seconds);
-	if (was_given_up)
+	if (*is_impatient)
 		finding("the copy was given up within %.1f s", seconds);
 	isolate(m, 0);
 	load_end(load);
 }
 
+/* Any link counts as lost after 3 s without an answer, and its last PING may be 1 s old. */
 static void primary_is_cut_off(void)
 {
-	double seconds = 1.5 + pick(1400) / 1000.0;
+	double seconds = 1.4 + pick(500) / 1000.0;
 
 	say("the primary is cut off for %.1f s", seconds);
-	expect_patience((unsigned int)volume.home, seconds);
+	expect_patience((unsigned int)volume.home, seconds, &was_dropped);
 }
 
 static int see_loss(const struct dst_node_info *info, void *arg)
@@ -233,7 +237,7 @@ static void link_loses_packets(void)
 		finding("the copy was given up");
 	if (reports_loss()) {
 		say("now the copy is silent");
-		expect_patience(FAR, 2.5);
+		expect_patience(FAR, 2.5, &was_given_up);
 	}
 	lose_packets(0);
 	/* DST forgets the losses only while packets pass. */
@@ -331,6 +335,7 @@ void outages_run(u64 seed, unsigned int rounds)
 		/* DST is slow to take back a copy that has often failed. */
 		sleep_until(now() + 90 + pick(1000) / 1000.0);
 		was_given_up = false;
+		was_dropped = false;
 		outages[pick(ARRAY_SIZE(outages))]();
 		check_data();
 	}
