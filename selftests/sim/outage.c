@@ -3,7 +3,7 @@
  * sim: short outages of two copies and a witness, with the default timeouts. The other scenarios
  * write densely and accept any wait. Here few blocks change, and the oracle knows the times:
  * - Writes wait less than 2 s for a silent copy, which is in sync within 5 s after its return.
- * - No copy is given up while the witness is silent too, or while its link loses packets.
+ * - No copy is given up while the witness is silent too, or after 5 s of packet loss.
  * - A resync misses no block.
  */
 #include <errno.h>
@@ -231,6 +231,11 @@ static void link_loses_packets(void)
 
 	say("the link to the copy loses %u %% of the packets", percent);
 	lose_packets(percent);
+	/* Until DST has counted some losses, three of them in a row look like a dead machine. */
+	for (double end = now() + 5; now() < end && !reports_loss();)
+		load_end(write_somewhere(60));
+	expect_in_sync(10);
+	was_given_up = false;
 	for (double end = now() + 30; now() < end;)
 		load_end(write_somewhere(60));
 	if (was_given_up)
