@@ -6,6 +6,6 @@
 #ifndef DSTB_VERSION_H
 #define DSTB_VERSION_H
 
-#define DST_VERSION "1.0.0"
+#define DST_VERSION "1.1.0"
 
 #endif

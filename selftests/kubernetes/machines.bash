@@ -72,7 +72,8 @@ device_of() { echo "/dev/$(basename "$(readlink "/sys/dev/block/$(on "$1" dstctl
 # pretend_release MINOR MACHINE...: the module acts as release 1.MINOR with a new format, and these machines show that version
 pretend_release() {
 	local m
-	echo "$1" | tee /sys/kernel/debug/dst/{releases,format} > /dev/null
+	echo $(($1 - $(dstctl --version | cut -d . -f 2))) > /sys/kernel/debug/dst/releases
+	echo "$1" > /sys/kernel/debug/dst/format
 	echo "1.$1.0" > /var/tmp/machines/version
 	for m in "${@:2}"; do on "$m" mount --bind /var/tmp/machines/version /sys/module/dstblk/version; done
 }

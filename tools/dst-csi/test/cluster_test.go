@@ -165,8 +165,8 @@ func TestFormatIsUpgraded(t *testing.T) {
 		return e.sh("kubectl get dstvolumes -o jsonpath='{.items[*].status.report.format}' | xargs -n1 | sort -u") == format
 	}
 	upgradeHosts := func(names ...string) {
-		e.sh("pretend_release 1 %s", strings.Join(names, " "))
-		e.reports(names, func(s api.MachineStatus) bool { return api.MinorRelease(s.Version) == "1.1" })
+		e.sh("pretend_release 2 %s", strings.Join(names, " "))
+		e.reports(names, func(s api.MachineStatus) bool { return api.MinorRelease(s.Version) == "1.2" })
 	}
 	// The exports name their release when a session begins.
 	upgradeHosts(machines[:4]...)
@@ -178,7 +178,7 @@ func TestFormatIsUpgraded(t *testing.T) {
 		}
 	}
 	claims = append(claims, e.provision(claim{name: "new"}))
-	volumeFormat = "1.1"
+	volumeFormat = "1.2"
 	kill(controller)
 	e.restore()
 	claims = append(claims, e.provision(claim{name: "newer"}))
@@ -186,7 +186,7 @@ func TestFormatIsUpgraded(t *testing.T) {
 		t.Fatal("a volume has a format that n5 can't run")
 	}
 	upgradeHosts("n5")
-	e.until(2*time.Minute, "all volumes are upgraded", func() bool { return haveFormat("1.1") })
+	e.until(2*time.Minute, "all volumes are upgraded", func() bool { return haveFormat("1.2") })
 	for _, c := range claims {
 		e.shows(c, "healthy", time.Minute)
 	}
