@@ -30,7 +30,7 @@ ifeq ($(WERROR),1)
 endif
 
 sources := handle.c error.c netlink.c netlink_addr.c netlink_gen.c decode.c addr.c policy.c policy_log.c trial.c volume.c node.c provisioning.c export.c key.c rule.c event.c stats.c range.c port_owner.c
-headers := include/dst/dst.h include/dst/dst_events.h include/dst/dst_export.h include/dst/dst_node.h include/dst/dst_trial.h include/dst/dst_info.h ../kmod/uapi/dst_netlink.h ../kmod/uapi/dst_policy.h
+headers := include/dst/dst.h include/dst/dst_events.h include/dst/dst_export.h include/dst/dst_names.h include/dst/dst_node.h include/dst/dst_trial.h include/dst/dst_info.h ../kmod/uapi/dst_netlink.h ../kmod/uapi/dst_policy.h
 shared := $(sources:%.c=build/%.pic.o)
 static := $(sources:%.c=build/%.o)
 mans := $(wildcard ../docs/man/*.3)
@@ -89,7 +89,7 @@ check: all $(tests)
 	$(Q)for test in $(tests); do $$test || exit; done
 	$(Q)[ ! -x ../docs/man/regen ] || ! command -v python3 > /dev/null || ../docs/man/regen --check
 	$(Q)../docs/dev/netlink/gen-user --check
-	$(Q)test/symbols build/$(SONAME) libdstbpf.map include/dst/dst.h include/dst/dst_events.h include/dst/dst_export.h include/dst/dst_node.h include/dst/dst_trial.h
+	$(Q)test/symbols build/$(SONAME) libdstbpf.map include/dst/dst.h include/dst/dst_events.h include/dst/dst_export.h include/dst/dst_names.h include/dst/dst_node.h include/dst/dst_trial.h
 
 install: all
 	$(say) INSTALL $(DESTDIR)$(LIBDIR)/$(SONAME)

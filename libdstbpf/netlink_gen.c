@@ -235,6 +235,13 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_CHECKSUMS_TOTAL, "checksums-total", NULL },
 	{ DST_A_VOLUME_CHECKSUMS_DONE, "checksums-done", NULL },
 	{ DST_A_VOLUME_CHECKSUMS_RENEWED, "checksums-renewed", NULL },
+	{ DST_A_VOLUME_GUEST, "guest", NULL },
+	{ DST_A_VOLUME_TICKET, "ticket", NULL },
+	{ DST_A_VOLUME_WRITER, "writer", NULL },
+	{ DST_A_VOLUME_WRITER_TICKET, "writer-ticket", NULL },
+	{ DST_A_VOLUME_NEXT_WRITER, "next-writer", NULL },
+	{ DST_A_VOLUME_NEXT_TICKET, "next-ticket", NULL },
+	{ DST_A_VOLUME_NAMING, "naming", NULL },
 	{ 0 },
 };
 
@@ -458,6 +465,10 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return key_names;
 	case DST_CMD_KEY_GET:
 		return key_names;
+	case DST_CMD_VOLUME_TICKET:
+		return volume_names;
+	case DST_CMD_VOLUME_WRITER:
+		return volume_names;
 	}
 	return NULL;
 }
@@ -744,6 +755,8 @@ const char *dst_advice__name(uint32_t value)
 		return "unnamed-key";
 	case DST_ADVICE_FIREWALL:
 		return "firewall";
+	case DST_ADVICE_UPGRADE:
+		return "upgrade";
 	}
 	return "unknown";
 }
@@ -795,6 +808,8 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->release = "";
 	info->primary_release = "";
 	info->standby_release = "";
+	info->writer = "";
+	info->next_writer = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_VOLUME_NAME:
@@ -1144,6 +1159,24 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_CHECKSUMS_RENEWED:
 			info->checksums_renewed = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_GUEST:
+			info->guest = true;
+			break;
+		case DST_A_VOLUME_TICKET:
+			info->ticket = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_WRITER:
+			info->writer = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_WRITER_TICKET:
+			info->writer_ticket = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_NEXT_WRITER:
+			info->next_writer = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_NEXT_TICKET:
+			info->next_ticket = dsti_u64(attr);
 			break;
 		}
 	}

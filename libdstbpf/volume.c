@@ -3,6 +3,7 @@
  * Volumes. Their nodes are in node.c.
  */
 #include <errno.h>
+#include <limits.h>
 #include <linux/genetlink.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -176,6 +177,7 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 	put_flag(nlh, DST_A_VOLUME_RAW, opts->raw);
 	put_flag(nlh, DST_A_VOLUME_READ_ONLY, opts->read_only);
 	put_flag(nlh, DST_A_VOLUME_SHARED, opts->shared && !opts->raw);
+	put_flag(nlh, DST_A_VOLUME_GUEST, opts->guest);
 	if (opts->shared && opts->raw)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_ROLE, DST_ROLE_SHARED);
 	if (opts->connections)
@@ -279,7 +281,7 @@ static const char *why_invalid(const struct dst_volume_spec *spec)
 		return "its policy and parameters are in the superblocks";
 	if (spec->opts.raw || spec->opts.read_only)
 		return "a raw volume has no superblocks";
-	if (spec->opts.shared || spec->opts.failover_ms)
+	if (spec->opts.shared || spec->opts.guest || spec->opts.failover_ms)
 		return "the superblocks say whether it is shared, and have its failover time";
 	if (spec->opts.size || spec->opts.max_size || spec->opts.block_size)
 		return "its sizes are in the superblocks";
@@ -421,6 +423,44 @@ int dst_volume__demote(struct dst_handle *handle, const char *name,
 	known.to[sizeof(known.to) - 1] = '\0';
 	if (*known.to)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_SUCCESSOR, known.to);
+	return dsti_call(handle, nlh, NULL);
+}
+
+static struct nlmsghdr *ticket_request(struct dst_handle *handle, uint8_t cmd, const char *name,
+				       uint64_t ticket)
+{
+	struct nlmsghdr *nlh;
+
+	if (dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX))
+		return NULL;
+	nlh = dsti_request(handle, cmd, 0, NULL);
+	if (!nlh)
+		return NULL;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	mnl_attr_put_u64(nlh, DST_A_VOLUME_TICKET, ticket);
+	return nlh;
+}
+
+int dst_volume__set_ticket(struct dst_handle *handle, const char *name, uint64_t ticket)
+{
+	struct nlmsghdr *nlh = ticket_request(handle, DST_CMD_VOLUME_TICKET, name, ticket);
+
+	return nlh ? dsti_call(handle, nlh, NULL) : -handle->err;
+}
+
+int dst_volume__name_writer(struct dst_handle *handle, const char *name, uint32_t naming,
+			    uint64_t ticket, const char *host)
+{
+	struct nlmsghdr *nlh;
+
+	if (host && dsti_check_name(handle, "host", host, HOST_NAME_MAX))
+		return -handle->err;
+	nlh = ticket_request(handle, DST_CMD_VOLUME_WRITER, name, ticket);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_u32(nlh, DST_A_VOLUME_NAMING, naming);
+	if (host)
+		mnl_attr_put_strz(nlh, DST_A_VOLUME_WRITER, host);
 	return dsti_call(handle, nlh, NULL);
 }
 
@@ -608,6 +648,7 @@ static void put_settings(struct nlmsghdr *nlh, const struct dst_volume_settings 
 	put_switch(nlh, DST_A_VOLUME_DATA_DIGEST, settings->data_digest);
 	put_switch(nlh, DST_A_VOLUME_SCAN_CONTENTS, settings->scan_contents);
 	put_switch(nlh, DST_A_VOLUME_CHECKSUMS, settings->checksums);
+	put_flag(nlh, DST_A_VOLUME_GUEST, settings->guest);
 }
 
 int dst_volume__set(struct dst_handle *handle, const char *name,

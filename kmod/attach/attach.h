@@ -29,6 +29,8 @@ enum dstb_request_bit {
  * @contact:	jiffies at which it last had a quorum and a copy in sync
  * @last_complete_at: jiffies at which it last had all extents, or no standby was ready
  * @generation:	of the volume, when the attachment last copied its nodes
+ * @sharing:	of the volume when it was made
+ * @writers:	of a guest's disk, as its latest record has them or is about to
  */
 struct dstb_primary {
 	struct dstb_forward forward;
@@ -36,6 +38,8 @@ struct dstb_primary {
 	unsigned long contact;
 	unsigned long last_complete_at;
 	u64 generation;
+	enum dstb_sharing sharing;
+	struct dstb_writers writers;
 };
 
 /**
@@ -49,6 +53,7 @@ struct dstb_primary {
  * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
  * @takes_back:	it claims despite @yields_to, if no successor has appeared in time
  * @stepped_down: it has stepped down for lack of nodes, so the other standbys go first
+ * @for_write:	it has asked for its own promotion, because a write waits for that
  * @fork:	see dstb_elect_standby()
  * @heard:	the DST_WIRE_NOTE_* that the nodes have reported
  * @notes:	the DST_WIRE_NOTE_* that it sends
@@ -68,6 +73,7 @@ struct dstb_standby {
 	u64 yields_to;
 	bool takes_back;
 	bool stepped_down;
+	bool for_write;
 	struct dstb_seen_fork fork;
 	u16 heard;
 	u16 notes;
@@ -101,6 +107,9 @@ struct dstb_standby {
  * @since:	jiffies of the last change of its role, or of its connection if it is raw
  * @timeline:	the one that the users of a shared volume have seen, plus 1; or 0. Needs only
  *		@step_lock
+ * @ticket:	by which the record of a guest's disk may name this machine as a writer; or 0
+ * @expected_until: jiffies until which it looks for a record with a new @ticket; or 0. Needs only
+ *		@step_lock
  * @primary:	needs only @step_lock
  * @standby:	needs only @step_lock, except for @standby.has_primary and @standby.notes
  */
@@ -124,6 +133,8 @@ struct dstb_attachment {
 	char reason[DSTB_REASON_LEN];
 	unsigned long since;
 	u64 timeline;
+	u64 ticket;
+	unsigned long expected_until;
 	struct dstb_primary primary;
 	struct dstb_standby standby;
 };
@@ -187,6 +198,15 @@ int dstb_view_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 bool dstb_view_update(struct dstb_attachment *att);
 void dstb_view_close(struct dstb_attachment *att);
 const struct dstb_super *dstb_view_super(const struct dstb_attachment *att, u32 i);
+
+/* writer.c */
+void dstb_writer_stand_by(struct dstb_attachment *att);
+void dstb_writer_lead(struct dstb_attachment *att);
+bool dstb_writer_is_busy(const struct dstb_attachment *att);
+void dstb_writer_step_down(struct dstb_attachment *att);
+int dstb_writer_set_ticket(struct dstb_attachment *att, u64 ticket, struct dstb_errmsg *errmsg);
+int dstb_writer_name(struct dstb_attachment *att, enum dstb_naming how,
+		     const struct dstb_writer *who, struct dstb_errmsg *errmsg);
 
 /* standby.c */
 unsigned long dstb_standby_step(struct dstb_attachment *att);

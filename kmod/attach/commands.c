@@ -430,6 +430,10 @@ static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 	if (!vol || percpu_ref_is_dying(&vol->users))
 		return dstb_error(errmsg, -EALREADY, "this machine is not the primary of '%s'",
 				  att->client.name);
+	if (!force && dstb_writer_is_busy(att))
+		return dstb_error(errmsg, -EBUSY,
+				  "a guest on this machine has volume '%s' open, and its next write would take it back",
+				  att->client.name);
 	if (!failed) {
 		standby->yields_to = READ_ONCE(vol->set.client.term);
 		standby->takes_back = !force;

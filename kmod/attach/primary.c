@@ -133,7 +133,7 @@ static void configure_proxy(struct dstb_attachment *att)
 static int share(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct dstb_forward *forward = &att->primary.forward;
-	int err = dstb_shared_prepare(att);
+	int err = att->primary.sharing ? dstb_shared_prepare(att) : 0;
 
 	if (err || !att->proxy)
 		return err;
@@ -144,7 +144,9 @@ static int share(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	forward->bdev = att->primary.disk->part0;
 	forward->arrivals = &att->proxy->arrivals;
 	forward->hand_over = hand_over_fn;
+	forward->reads_only = att->primary.sharing == DSTB_GUEST;
 	start_forward(att);
+	dstb_writer_lead(att);
 	open_device(att);
 	return dstb_shared_show(att, errmsg);
 }
@@ -169,6 +171,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	kref_get(&vol->kref);
 	att->primary = (struct dstb_primary) {
 		.disk = vol->path.disk, .contact = jiffies, .last_complete_at = jiffies,
+		.sharing = vol->sharing,
 	};
 	INIT_LIST_HEAD(&att->primary.forward.list);
 	INIT_LIST_HEAD(&att->primary.forward.sessions);
@@ -184,6 +187,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	mutex_unlock(&att->lock);
 	adopt_own_fork(att, &vol->set);
 	copy_volume_state(att);
+	att->primary.writers = att->super->writers;
 	err = share(att, errmsg);
 	percpu_ref_put(&vol->users);
 	clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
@@ -215,8 +219,10 @@ void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const cha
 	/* Another task may be stopping the volume. */
 	wait_for_completion_state(&vol->stopped, TASK_IDLE);
 	dstb_forward_wait(&att->primary.forward, MAX_SCHEDULE_TIMEOUT);
-	if (att->proxy)
+	if (att->proxy) {
 		dstb_proxy_drain(att->proxy, MAX_SCHEDULE_TIMEOUT);
+		dstb_writer_step_down(att);
+	}
 	mutex_lock(&att->lock);
 	att->vol = NULL;
 	att->since = jiffies;
@@ -243,9 +249,11 @@ static bool pause_requests(struct dstb_attachment *att)
 	dstb_shared_hold(att);
 	dstb_forward_stop(&att->primary.forward);
 	if (dstb_proxy_drain(att->proxy, DSTB_HAND_OVER_WAIT) &&
-	    dstb_forward_wait(&att->primary.forward, max_t(long, end - jiffies, 1)))
+	    dstb_forward_wait(&att->primary.forward, max_t(long, end - jiffies, 1)) &&
+	    dstb_proxy_flush(att->proxy, DSTB_HAND_OVER_WAIT))
 		return true;
 	start_forward(att);
+	dstb_writer_lead(att);
 	open_device(att);
 	return false;
 }
@@ -348,6 +356,31 @@ static const char *check(struct dstb_attachment *att)
 	return has_data ? "it has lost its quorum" : "it has reached no copy in sync";
 }
 
+/* The hand-over of a guest's disk leaves no dirty regions, which a resync would have to compare. */
+static void release_volume(struct dstb_attachment *att)
+{
+	enum dstb_stop how = att->primary.sharing == DSTB_GUEST ? DSTB_STOP_CLEAN : DSTB_STOP_QUICK;
+
+	dstb_primary_end(att, how, "it has handed the volume over");
+	if (time_before(att->standby.next_claim, jiffies + YIELD))
+		att->standby.next_claim = jiffies + YIELD;
+}
+
+/* Returns true if the volume has become a guest's disk, and has the device of another kind. */
+static bool needs_restart(const struct dstb_attachment *att)
+{
+	return att->super->guest && att->primary.sharing != DSTB_GUEST;
+}
+
+/* A proxy has drained. The device of a volume without one may be open, and then stays for now. */
+static void restart(struct dstb_attachment *att)
+{
+	if (!att->proxy && !dstb_volume_end(att->vol, DSTB_STOP_CLEAN))
+		return;
+	dstb_primary_end(att, DSTB_STOP_CLEAN, NULL);
+	set_bit(DSTB_ASK_PROMOTE, &att->requests);
+}
+
 /* Returns the jiffies until the next step. */
 unsigned long dstb_primary_step(struct dstb_attachment *att)
 {
@@ -372,18 +405,19 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 			open_device(att);
 		configure_proxy(att);
 		dstb_shared_show(att, NULL);
-		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&
-			    pause_requests(att);
+		dstb_writer_lead(att);
+		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att) ||
+			     needs_restart(att)) && pause_requests(att);
 	}
 	percpu_ref_put(&vol->users);
 	if (why) {
 		pr_warn("volume %s: the primary steps down: %s\n", att->client.name, why);
 		dstb_primary_end(att, DSTB_STOP_FORCE, why);
 		att->standby.stepped_down = true;
+	} else if (needs_restart(att) && (hand_over || !att->proxy)) {
+		restart(att);
 	} else if (hand_over) {
-		dstb_primary_end(att, DSTB_STOP_QUICK, "it has handed the volume over");
-		if (time_before(att->standby.next_claim, jiffies + YIELD))
-			att->standby.next_claim = jiffies + YIELD;
+		release_volume(att);
 	} else {
 		clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
 	}

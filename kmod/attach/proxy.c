@@ -18,6 +18,7 @@
 struct proxy_io {
 	struct dstb_proxy *proxy;
 	unsigned long start_time;
+	s64 flush;		/* its number in dstb_proxy.flushes, or 0 */
 	struct dstb_arrival turn;
 	struct dstb_request req;
 	struct dstb_leg leg;
@@ -30,6 +31,23 @@ static struct dstb_proxy *proxy_of(const struct dstb_client *client)
 
 /* ---- requests ---- */
 
+static bool changes_data(const struct bio *bio)
+{
+	return op_is_write(bio_op(bio)) && bio_sectors(bio);
+}
+
+/* A write to a guest's disk may have to wait until the thread has made this machine its writer. */
+static void add_held(struct dstb_proxy *proxy, struct bio *bio)
+{
+	bio_list_add(&proxy->held, bio);
+	WRITE_ONCE(proxy->nr_held, proxy->nr_held + 1);
+	if (!changes_data(bio))
+		return;
+	WRITE_ONCE(proxy->held_writes, proxy->held_writes + 1);
+	if (proxy->guest && proxy->held_writes == 1)
+		complete(proxy->news);
+}
+
 /* Holds or fails a bio. Returns false if the proxy is open, and @at_any_time is not set. */
 static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
 {
@@ -38,14 +56,55 @@ static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
 
 	spin_lock_irqsave(&proxy->lock, flags);
 	mode = proxy->mode == DSTB_PROXY_OPEN && at_any_time ? DSTB_PROXY_HOLDS : proxy->mode;
-	if (mode == DSTB_PROXY_HOLDS) {
-		bio_list_add(&proxy->held, bio);
-		WRITE_ONCE(proxy->nr_held, proxy->nr_held + 1);
-	}
+	if (mode == DSTB_PROXY_HOLDS)
+		add_held(proxy, bio);
 	spin_unlock_irqrestore(&proxy->lock, flags);
 	if (mode == DSTB_PROXY_FAILS)
 		bio_io_error(bio);
 	return mode != DSTB_PROXY_OPEN;
+}
+
+/*
+ * Holds or ends a write or a flush of a machine that is not the writer. Returns false if the route
+ * gets it. The caller has a reference of @proxy->inflight, so a drain waits for its decision.
+ */
+static noinline bool withhold(struct dstb_proxy *proxy, struct bio *bio)
+{
+	enum dstb_proxy_mode writes;
+
+	/* The guest of the next writer may flush what it has written on its old machine. */
+	if (!changes_data(bio)) {
+		if (dstb_proxy_has_unflushed(proxy) || READ_ONCE(proxy->writes) == DSTB_PROXY_HOLDS)
+			return false;
+		bio_endio(bio);
+		return true;
+	}
+	scoped_guard(spinlock_irqsave, &proxy->lock) {
+		writes = proxy->writes;
+		if (writes == DSTB_PROXY_HOLDS)
+			add_held(proxy, bio);
+	}
+	if (writes == DSTB_PROXY_FAILS)
+		bio_io_error(bio);
+	return writes != DSTB_PROXY_OPEN;
+}
+
+static void raise_to(atomic64_t *value, s64 least)
+{
+	s64 old = atomic64_read(value);
+
+	while (old < least && !atomic64_try_cmpxchg(value, &old, least))
+		;
+}
+
+/* Call this before the user sees the end of a write or a flush that has succeeded. */
+static void track_cache(const struct proxy_io *io)
+{
+	struct dstb_proxy_flushes *flushes = &io->proxy->flushes;
+
+	raise_to(&flushes->done, io->flush);
+	if (io->req.nr_sectors && !(io->req.opf & REQ_FUA))
+		raise_to(&flushes->needed, atomic64_read(&flushes->begun) + 1);
 }
 
 /* A part that was split off @bio may have failed already. Its error must stay. */
@@ -127,8 +186,10 @@ static void end_clone(struct bio *clone)
 	blk_status_t status = clone->bi_status;
 
 	bio_uninit(clone);
-	if (op_is_write(io->req.op))
+	if (io->turn.start)
 		dstb_arrival_end(&io->proxy->arrivals, &io->turn);
+	else if (op_is_write(io->req.op) && !status)
+		track_cache(io);
 	if (status && READ_ONCE(dstb_client_of(io->proxy->bdev)->dead))
 		status = BLK_STS_TRANSPORT;
 	else if (status == BLK_STS_TRANSPORT)
@@ -136,7 +197,7 @@ static void end_clone(struct bio *clone)
 	end_io(io, status);
 }
 
-/* A new primary can't know what its predecessor has flushed. So each write is durable. */
+/* A new primary can't know what its predecessor has flushed. So a shared volume has no cache. */
 static void start_clone(struct dstb_arrival *turn)
 {
 	struct proxy_io *io = container_of(turn, struct proxy_io, turn);
@@ -144,7 +205,7 @@ static void start_clone(struct dstb_arrival *turn)
 
 	/* This allocates nothing: the bio has no integrity data or inline encryption. */
 	bio_init_clone(io->proxy->bdev, clone, io->req.bio, GFP_NOIO);
-	if (bio_op(clone) == REQ_OP_WRITE)
+	if (bio_op(clone) == REQ_OP_WRITE && io->turn.start)
 		clone->bi_opf |= REQ_FUA;
 	clone->bi_private = io;
 	clone->bi_end_io = end_clone;
@@ -153,15 +214,24 @@ static void start_clone(struct dstb_arrival *turn)
 
 static void start(struct dstb_proxy *proxy, struct bio *bio)
 {
-	bool flush = bio->bi_opf & REQ_PREFLUSH;
 	struct proxy_io *io;
+	bool flush;
 
 	while (!percpu_ref_tryget_live(&proxy->inflight))
 		if (hold(proxy, bio, false))
 			return;
+	if (unlikely(READ_ONCE(proxy->writes) != DSTB_PROXY_OPEN) && op_is_write(bio_op(bio)) &&
+	    withhold(proxy, bio)) {
+		percpu_ref_put(&proxy->inflight);
+		return;
+	}
+	/* A volume takes a flush together with its data. An export does not. */
+	flush = bio->bi_opf & REQ_PREFLUSH && !proxy->bdev;
 	io = mempool_alloc(&proxy->pool, GFP_NOIO);
 	io->proxy = proxy;
 	io->start_time = 0;
+	io->turn.start = NULL;
+	io->flush = bio->bi_opf & REQ_PREFLUSH ? atomic64_inc_return(&proxy->flushes.begun) : 0;
 	if (!flush && blk_queue_io_stat(proxy->disk->queue))
 		io->start_time = bio_start_io_acct(bio);
 	io->req = (struct dstb_request) {
@@ -171,7 +241,7 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 		.nr_sectors = flush ? 0 : bio_sectors(bio),
 	};
 	if (proxy->bdev) {
-		if (!op_is_write(io->req.op) ||
+		if (!op_is_write(io->req.op) || proxy->guest ||
 		    dstb_arrival_add(&proxy->arrivals, &io->turn, bio->bi_iter.bi_sector,
 				     bio_sectors(bio), start_clone))
 			start_clone(&io->turn);
@@ -194,6 +264,7 @@ static void held_work_fn(struct work_struct *work)
 	spin_lock_irq(&proxy->lock);
 	bio_list_merge_init(&bios, &proxy->held);
 	WRITE_ONCE(proxy->nr_held, 0);
+	WRITE_ONCE(proxy->held_writes, 0);
 	spin_unlock_irq(&proxy->lock);
 	while ((bio = bio_list_pop(&bios)))
 		start(proxy, bio);
@@ -360,6 +431,17 @@ void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_mode mode)
 		percpu_ref_kill(&proxy->inflight);
 	}
 	if (mode == DSTB_PROXY_FAILS)
+		queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
+}
+
+/* Decides about the next writes to a guest's disk, and about those that wait. Process context. */
+void dstb_proxy_set_writes(struct dstb_proxy *proxy, enum dstb_proxy_mode writes)
+{
+	if (proxy->writes == writes)
+		return;
+	scoped_guard(spinlock_irq, &proxy->lock)
+		WRITE_ONCE(proxy->writes, writes);
+	if (writes != DSTB_PROXY_HOLDS)
 		queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
 }
 
@@ -555,6 +637,7 @@ struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
 	__module_get(THIS_MODULE);
 	kref_init(&proxy->kref);
 	proxy->news = news;
+	proxy->writes = DSTB_PROXY_OPEN;
 	proxy->opts = *opts;
 	proxy->opts.use = DSTB_USE_RAW;
 	proxy->endpoints = (struct dstb_endpoints) {

@@ -25,6 +25,18 @@ struct dstb_proxy_failure {
 };
 
 /**
+ * struct dstb_proxy_flushes - numbers the flushes of a proxy, from 1
+ * @begun:	the last one that has begun
+ * @done:	the highest one that has succeeded
+ * @needed:	the first one that covers all writes which have ended
+ */
+struct dstb_proxy_flushes {
+	atomic64_t begun;
+	atomic64_t done;
+	atomic64_t needed;
+};
+
+/**
  * struct dstb_proxy - a proxy
  * @client:	the private_data of @disk
  * @opts:	how it uses an export
@@ -40,8 +52,11 @@ struct dstb_proxy_failure {
  * @pool:	of requests
  * @inflight:	a reference for each request on the route; live only while it is open
  * @drained:	completes when @inflight reaches zero
- * @lock:	protects @mode, @held, @nr_held, @why and @failed; irq-safe
+ * @lock:	protects @mode, @writes, @held, its counts, @why and @failed; irq-safe
  * @mode:	what happens to a new request
+ * @writes:	what happens to a write while @mode is open
+ * @guest:	it is a guest's disk. Its writes go only to @bdev, and may stay in a cache there
+ * @flushes:	with @guest: what the route has flushed
  * @broken:	the route has ended
  * @fenced:	another writer has had the export
  * @needs_resume: the export has restarted, so another writer may have had it
@@ -51,6 +66,7 @@ struct dstb_proxy_failure {
  * @failed:	the last READ and the last WRITE that a route has failed
  * @held:	bios that wait for a route
  * @nr_held:	their number
+ * @held_writes: the number of those among them that change data
  * @held_work:	submits them again
  * @scan_work:	reads the partition table
  */
@@ -69,8 +85,11 @@ struct dstb_proxy {
 	mempool_t pool;
 	struct percpu_ref inflight;
 	struct completion drained;
-	spinlock_t lock; /* protects mode, held, nr_held, why, failed */
+	spinlock_t lock; /* protects mode, writes, held, why, failed */
 	enum dstb_proxy_mode mode;
+	enum dstb_proxy_mode writes;
+	bool guest;
+	struct dstb_proxy_flushes flushes;
 	bool broken;
 	bool fenced;
 	bool needs_resume;
@@ -80,6 +99,7 @@ struct dstb_proxy {
 	struct dstb_proxy_failure failed[2];
 	struct bio_list held;
 	u32 nr_held;
+	u32 held_writes;
 	struct work_struct held_work;
 	struct work_struct scan_work;
 };
@@ -99,6 +119,20 @@ void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags);
 void dstb_proxy_configure(struct dstb_proxy *proxy, const struct dstb_settings *settings);
 void dstb_proxy_grow(struct dstb_proxy *proxy, u64 sectors);
 void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why);
+void dstb_proxy_set_writes(struct dstb_proxy *proxy, enum dstb_proxy_mode writes);
+
+/* write_cache.c */
+void dstb_proxy_cache_limits(struct queue_limits *lim);
+int dstb_proxy_announce_cache(struct dstb_proxy *proxy);
+bool dstb_proxy_end_writes(struct dstb_proxy *proxy, unsigned long timeout);
+bool dstb_proxy_flush(struct dstb_proxy *proxy, unsigned long timeout);
+bool dstb_proxy_forget_unflushed(struct dstb_proxy *proxy);
+
+/* Returns true if a write to a guest's disk has ended, and may be only in a cache. */
+static inline bool dstb_proxy_has_unflushed(const struct dstb_proxy *proxy)
+{
+	return atomic64_read(&proxy->flushes.needed) > atomic64_read(&proxy->flushes.done);
+}
 
 /* Returns true if requests go to a route, which may have broken. */
 static inline bool dstb_proxy_is_open(const struct dstb_proxy *proxy)

@@ -12,12 +12,16 @@
 int dstb_shared_prepare(struct dstb_attachment *att)
 {
 	struct dstb_options opts = att->cfg->opts;
-	struct dstb_proxy *proxy;
+	struct dstb_proxy *proxy = att->proxy;
 
-	if (!att->super->shared || att->proxy)
+	if (!att->super->shared)
 		return 0;
 	opts.role = DST_ROLE_FORWARD;
-	proxy = dstb_proxy_create(&att->client, &opts, &att->news);
+	proxy = proxy ?: dstb_proxy_create(&att->client, &opts, &att->news);
+	if (proxy && att->super->guest && !proxy->guest) {
+		dstb_proxy_set_writes(proxy, DSTB_PROXY_FAILS);
+		WRITE_ONCE(proxy->guest, true);
+	}
 	guard(mutex)(&att->lock);
 	att->proxy = proxy;
 	return proxy ? 0 : -ENOMEM;
@@ -25,7 +29,7 @@ int dstb_shared_prepare(struct dstb_attachment *att)
 
 /*
  * Adds the block device when it has its first route, because udev reads it at once. Its limits
- * must suit any primary. It has no write cache.
+ * must suit any primary. Only a guest's disk has a write cache.
  */
 int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
@@ -42,6 +46,8 @@ int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	const struct dstb_proxy *proxy = att->proxy;
 	u64 sectors = proxy->bdev ? bdev_nr_sectors(proxy->bdev) : proxy->ep->disk.size;
 
+	if (proxy->guest)
+		dstb_proxy_cache_limits(&lim);
 	if (!proxy->disk)
 		return dstb_proxy_add(att->proxy, &lim, sectors, errmsg);
 	dstb_proxy_grow(att->proxy, sectors);

@@ -147,7 +147,7 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 	if (standby->asked) {
 		/* The requests have waited long enough. They get a turn before the next attempt. */
 		standby->asked = 0;
-		standby->next_claim = jiffies + HZ;
+		standby->next_claim = jiffies + (standby->for_write ? HZ / 10 : HZ);
 	}
 	if (!test_bit(DSTB_ASK_PROMOTE, &att->requests) || !dstb_proxy_is_open(proxy) ||
 	    time_before(jiffies, standby->next_claim))
@@ -171,10 +171,12 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 unsigned long dstb_standby_step(struct dstb_attachment *att)
 {
 	struct dstb_poll *s __free(kfree) = kzalloc(sizeof(*s), GFP_KERNEL);
-	bool hurry = test_bit(DSTB_ASK_PROMOTE, &att->requests);
+	bool hurry;
 
 	if (!s || !dstb_view_update(att) || dstb_shared_prepare(att))
 		return HZ;
+	dstb_writer_stand_by(att);
+	hurry = test_bit(DSTB_ASK_PROMOTE, &att->requests) || att->expected_until;
 	/* A time in the past must not wrap around into the future. */
 	if (time_after(jiffies, att->standby.next_claim))
 		att->standby.next_claim = jiffies;

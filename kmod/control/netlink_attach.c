@@ -79,6 +79,52 @@ int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
+int dstb_nl_volume_ticket_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	const struct nlattr *ticket = info->attrs[DST_A_VOLUME_TICKET];
+	struct dstb_attachment *att = with_failover(info);
+	int err;
+
+	if (IS_ERR(att))
+		return PTR_ERR(att);
+	err = dstb_writer_set_ticket(att, ticket ? nla_get_u64(ticket) : 0, msg_of(info));
+	dstb_attach_put(att);
+	return err;
+}
+
+static int parse_writer(struct genl_info *info, struct dstb_writer *who)
+{
+	const struct nlattr *ticket = info->attrs[DST_A_VOLUME_TICKET];
+	const struct nlattr *host = info->attrs[DST_A_VOLUME_WRITER];
+
+	who->ticket = ticket ? nla_get_u64(ticket) : 0;
+	if (!who->ticket || !info->attrs[DST_A_VOLUME_NAMING])
+		return dstb_error(msg_of(info), -EINVAL, "a writer needs a ticket and a naming");
+	return host ? dstb_netlink_name(host, "host", who->host, DSTB_HOST_LEN, msg_of(info)) : 0;
+}
+
+int dstb_nl_volume_writer_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	static const enum dstb_naming namings[] = {
+		[DST_NAMING_WRITER] = DSTB_NAME_WRITER,
+		[DST_NAMING_NEXT] = DSTB_NAME_NEXT,
+		[DST_NAMING_NOBODY] = DSTB_NAME_NOBODY,
+	};
+	struct dstb_writer who = {};
+	struct dstb_attachment *att;
+	int err = parse_writer(info, &who);
+
+	if (err)
+		return err;
+	att = with_failover(info);
+	if (IS_ERR(att))
+		return PTR_ERR(att);
+	err = dstb_writer_name(att, namings[nla_get_u32(info->attrs[DST_A_VOLUME_NAMING])], &who,
+			       msg_of(info));
+	dstb_attach_put(att);
+	return err;
+}
+
 /* ---- volumes ---- */
 
 int dstb_netlink_put_options(struct sk_buff *skb, const struct dstb_options *opts)
@@ -98,6 +144,16 @@ static int put_device_of(struct sk_buff *skb, const struct dstb_device *device,
 	       nla_put_u32(skb, DST_A_VOLUME_MINOR, disk->first_minor);
 }
 
+static int put_writers(struct sk_buff *skb, const struct dstb_writers *writers, u64 ticket)
+{
+	return nla_put_flag(skb, DST_A_VOLUME_GUEST) ?:
+	       nla_put_u64_64bit(skb, DST_A_VOLUME_TICKET, ticket, 0) ?:
+	       nla_put_string(skb, DST_A_VOLUME_WRITER, writers->now.host) ?:
+	       nla_put_u64_64bit(skb, DST_A_VOLUME_WRITER_TICKET, writers->now.ticket, 0) ?:
+	       nla_put_string(skb, DST_A_VOLUME_NEXT_WRITER, writers->next.host) ?:
+	       nla_put_u64_64bit(skb, DST_A_VOLUME_NEXT_TICKET, writers->next.ticket, 0);
+}
+
 /* Needs the lock of the attachment. */
 static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 {
@@ -107,6 +163,8 @@ static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 	       put_flag(skb, DST_A_VOLUME_USERS_OUTDATED,
 			att->super && proxy && READ_ONCE(proxy->mode) == DSTB_PROXY_FAILS) ?:
 	       put_flag(skb, DST_A_VOLUME_ATTACHED, att->super) ?:
+	       (att->super && att->super->guest ?
+		put_writers(skb, &att->super->writers, att->ticket) : 0) ?:
 	       put_flag(skb, DST_A_VOLUME_PREFER, att->cfg->prefer) ?:
 	       put_flag(skb, DST_A_VOLUME_CLIENT, att->cfg->client) ?:
 	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);
@@ -148,7 +206,7 @@ int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_attachment *att = dstb_attach_get(vol->set.client.net, vol->set.client.name);
 	const struct dstb_super *super = vol->members.super;
-	int err = super->shared ? 0 : put_device_of(skb, &vol->device, vol->path.disk);
+	int err = vol->sharing ? 0 : put_device_of(skb, &vol->device, vol->path.disk);
 
 	if (att && !err) {
 		mutex_lock(&att->lock);

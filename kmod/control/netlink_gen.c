@@ -115,7 +115,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ENCRYPTION + 1] = {
 	[DST_A_NODE_NEEDS_RESUME] = { .type = NLA_FLAG, },
 	[DST_A_NODE_PACKET_LOSS] = { .type = NLA_U32, },
 	[DST_A_NODE_SLOW_SECTORS] = { .type = NLA_FLAG, },
-	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 56),
+	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 57),
 	[DST_A_NODE_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
 	[DST_A_NODE_OVERWRITTEN] = { .type = NLA_FLAG, },
 	[DST_A_NODE_TROUBLED] = { .type = NLA_FLAG, },
@@ -149,7 +149,7 @@ const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1] 
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSUMS + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_GUEST + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -174,6 +174,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSU
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 	[DST_A_VOLUME_CHECKSUMS] = NLA_POLICY_MAX(NLA_U8, 1),
+	[DST_A_VOLUME_GUEST] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
@@ -347,7 +348,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_CHECKSUMS + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_GUEST + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -365,6 +366,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_CHECKSUMS 
 	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 	[DST_A_VOLUME_ROLLBACK] = { .type = NLA_U64, },
 	[DST_A_VOLUME_CHECKSUMS] = NLA_POLICY_MAX(NLA_U8, 1),
+	[DST_A_VOLUME_GUEST] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -446,6 +448,20 @@ static const struct nla_policy dstb_key_set_nl_policy[DST_A_KEY_SECRETS + 1] = {
 	[DST_A_KEY_SECRETS] = NLA_POLICY_MAX_LEN(256),
 };
 
+/* DST_CMD_VOLUME_TICKET - do */
+static const struct nla_policy dstb_volume_ticket_nl_policy[DST_A_VOLUME_TICKET + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_TICKET] = { .type = NLA_U64, },
+};
+
+/* DST_CMD_VOLUME_WRITER - do */
+static const struct nla_policy dstb_volume_writer_nl_policy[DST_A_VOLUME_NAMING + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_NAMING] = NLA_POLICY_MAX(NLA_U32, 2),
+	[DST_A_VOLUME_TICKET] = { .type = NLA_U64, },
+	[DST_A_VOLUME_WRITER] = { .type = NLA_NUL_STRING, .len = 64, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -454,7 +470,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_create_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_CHECKSUMS,
+		.maxattr	= DST_A_VOLUME_GUEST,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -676,7 +692,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_CHECKSUMS,
+		.maxattr	= DST_A_VOLUME_GUEST,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -782,6 +798,24 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.start	= dstb_nl_dump_admin,
 		.dumpit	= dstb_nl_key_get_dumpit,
 		.flags	= GENL_ADMIN_PERM | GENL_CMD_CAP_DUMP,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_TICKET,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_ticket_doit,
+		.post_doit	= dstb_nl_do_end,
+		.policy		= dstb_volume_ticket_nl_policy,
+		.maxattr	= DST_A_VOLUME_TICKET,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_WRITER,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_writer_doit,
+		.post_doit	= dstb_nl_do_end,
+		.policy		= dstb_volume_writer_nl_policy,
+		.maxattr	= DST_A_VOLUME_NAMING,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };
 

@@ -65,6 +65,8 @@ int dstb_nl_range_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
 int dstb_nl_volume_upgrade_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_key_set_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_key_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
+int dstb_nl_volume_ticket_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_writer_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	DST_NLGRP_EVENTS,

@@ -108,7 +108,7 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 				msg_of(info));
 	if (!err)
 		err = dstb_netlink_nodes(info, exists, cfg) ?:
-		      dstb_netlink_settings(info, cfg->shared, &cfg->settings) ?:
+		      dstb_netlink_settings(info, cfg->sharing, &cfg->settings) ?:
 		      parse_key(attrs[DST_A_VOLUME_KEY], cfg, msg_of(info));
 	if (err)
 		return err;
@@ -133,7 +133,7 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has one node, which is the address of an export");
 	if (attrs[DST_A_VOLUME_POLICY] || attrs[DST_A_VOLUME_PARAM] || cfg->overwrite ||
-	    cfg->failover_ms || cfg->shared || attrs[DST_A_VOLUME_GRACE_MS])
+	    cfg->failover_ms || cfg->sharing || attrs[DST_A_VOLUME_GRACE_MS])
 		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has no policy, no failover, no grace time and no resync");
 	if (cfg->capacity || cfg->limit || cfg->block_size)
@@ -170,7 +170,8 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 	struct nlattr **attrs = info->attrs;
 	int err;
 
-	cfg->shared = nla_get_flag(attrs[DST_A_VOLUME_SHARED]);
+	cfg->sharing = attrs[DST_A_VOLUME_GUEST]  ? DSTB_GUEST :
+		       attrs[DST_A_VOLUME_SHARED] ? DSTB_SHARED : DSTB_UNSHARED;
 	err = parse_common(info, false, cfg) ?: parse_shape(info, cfg);
 	if (err)
 		return err;
@@ -504,6 +505,7 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	new->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], DSTB_KEEP);
 	new->sets_sums = attrs[DST_A_VOLUME_CHECKSUMS];
 	new->no_sums = turns_sums_off(attrs);
+	new->guest = attrs[DST_A_VOLUME_GUEST];
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);

@@ -5,9 +5,10 @@
 #ifndef _DSTB_EXTENSIONS_H
 #define _DSTB_EXTENSIONS_H
 
-#include "recovery/record.h"
+#include "recovery/writers.h"
 
 #define DSTB_SUMS_BYTES	(sizeof(struct dst_disk_extension) + sizeof(struct dst_disk_sums_state))
+#define DSTB_WRITERS_BYTES (sizeof(struct dst_disk_extension) + sizeof(struct dst_disk_writers))
 
 /* A struct dst_disk_stamp in the CPU's byte order. All zero: none. */
 struct dstb_stamp {
@@ -84,6 +85,35 @@ static inline bool dstb_get_sums(struct dstb_sums_state *sums,
 		return false;
 	memset(sums, 0, sizeof(*sums));
 	sums->off = true;
+	return true;
+}
+
+static inline void dstb_put_writers(struct dst_disk_extension *own,
+				    const struct dstb_writers *writers)
+{
+	struct dst_disk_writers *disk = (void *)own->data;
+
+	own->type = cpu_to_le16(DST_DISK_EXTENSION_WRITERS);
+	own->bytes = cpu_to_le32(sizeof(*disk));
+	disk->now.ticket = cpu_to_le64(writers->now.ticket);
+	disk->next.ticket = cpu_to_le64(writers->next.ticket);
+	memcpy(disk->now.host, writers->now.host, sizeof(disk->now.host));
+	memcpy(disk->next.host, writers->next.host, sizeof(disk->next.host));
+}
+
+/* Returns false for an extension that names no writers. */
+static inline bool dstb_get_writers(struct dstb_writers *writers,
+				    const struct dst_disk_extension *extension)
+{
+	const struct dst_disk_writers *disk = (const void *)extension->data;
+
+	if (le16_to_cpu(extension->type) != DST_DISK_EXTENSION_WRITERS ||
+	    le32_to_cpu(extension->bytes) < sizeof(*disk))
+		return false;
+	writers->now.ticket = le64_to_cpu(disk->now.ticket);
+	writers->next.ticket = le64_to_cpu(disk->next.ticket);
+	memcpy(writers->now.host, disk->now.host, sizeof(writers->now.host));
+	memcpy(writers->next.host, disk->next.host, sizeof(writers->next.host));
 	return true;
 }
 

@@ -22,7 +22,8 @@
 #include "version.h"
 
 #define DSTB_RELEASE(major, minor)	((major) << 16 | (minor) << 8)
-#define DSTB_NEWEST_FORMAT		0
+#define DSTB_NEWEST_FORMAT		1
+#define DSTB_GUEST_FORMAT		1
 #define DSTB_MAX_FORMAT			255
 
 #ifdef DSTB_FAULT_POINTS

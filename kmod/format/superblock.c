@@ -87,17 +87,18 @@ u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost)
 	       nr_lost * sizeof(struct dst_disk_lost);
 }
 
-/* Returns false if the extensions of a later release leave no room for that. */
-bool dstb_super_has_room_for_sums(const struct dstb_super *super)
+/* Returns false if the extensions of a later release leave no room for those of this one. */
+bool dstb_super_has_room(const struct dstb_super *super, bool guest)
 {
-	return super->extension_bytes + DSTB_SUMS_BYTES <= DST_DISK_EXTENSION_BYTES;
+	return super->extension_bytes + DSTB_SUMS_BYTES + guest * DSTB_WRITERS_BYTES <=
+	       DST_DISK_EXTENSION_BYTES;
 }
 
 /* Returns the length of @super when it is encoded. */
 u32 dstb_super_bytes(const struct dstb_super *super)
 {
 	return dstb_disk_bytes(super->label.record.nr, super->nr_lost) + super->extension_bytes +
-	       dstb_sums_bytes(&super->sums);
+	       dstb_sums_bytes(&super->sums) + super->guest * DSTB_WRITERS_BYTES;
 }
 
 /**
@@ -210,8 +211,12 @@ static void put_extensions(u8 *end, const struct dstb_super *super)
 {
 	u8 *own = end - dstb_sums_bytes(&super->sums);
 
-	memcpy(own - super->extension_bytes, super->extensions, super->extension_bytes);
 	dstb_put_sums((struct dst_disk_extension *)own, &super->sums);
+	if (super->guest) {
+		own -= DSTB_WRITERS_BYTES;
+		dstb_put_writers((struct dst_disk_extension *)own, &super->writers);
+	}
+	memcpy(own - super->extension_bytes, super->extensions, super->extension_bytes);
 }
 
 /**
@@ -485,6 +490,10 @@ static const char *get_extensions(struct dstb_super *super, const struct dst_dis
 		size = sizeof(*next) + ((le32_to_cpu(next->bytes) + 7) & ~7U);
 		if (le32_to_cpu(next->bytes) > COPY_BYTES || size > le32_to_cpu(disk->bytes) - at)
 			return "length of an extension out of bounds";
+		if (super->format >= DSTB_GUEST_FORMAT && dstb_get_writers(&super->writers, next)) {
+			super->guest = true;
+			continue;
+		}
 		if (dstb_get_sums(&super->sums, next) ||
 		    !(le16_to_cpu(next->flags) & DST_DISK_EXTENSION_KEEP))
 			continue;
@@ -570,6 +579,13 @@ static const char *check_roles(const struct dstb_super *super)
 	    super->failover_ms > DST_DISK_MAX_FAILOVER)
 		return "failover time out of bounds";
 	return NULL;
+}
+
+static const char *check_writers(const struct dstb_super *super)
+{
+	if (!is_host(super->writers.now.host) || !is_host(super->writers.next.host))
+		return "invalid name of a writer";
+	return super->guest && !super->shared ? "a guest's disk that is not shared" : NULL;
 }
 
 static const char *check_names(const struct dstb_super *super)
@@ -706,7 +722,8 @@ static const char *decode_intact(const struct dst_disk_super *disk, struct dstb_
 		return "no volume uuid";
 	why = check_names(super) ?: dstb_disk_check_label(&super->label) ?: check_map(super, disk);
 	return why ?: check_lost(super) ?: check_roles(super) ?: check_nodes(super) ?:
-	       dstb_settings_check(&super->settings, super->shared) ?: get_extensions(super, disk);
+	       dstb_settings_check(&super->settings, super->shared) ?:
+	       get_extensions(super, disk) ?: check_writers(super);
 }
 
 /**

@@ -75,6 +75,8 @@ struct dstb_super {
 	struct dstb_settings settings;
 	u32 failover_ms;
 	bool shared;
+	bool guest;			/* it is shared, but only one of @writers writes */
+	struct dstb_writers writers;
 	u32 mode;			/* the flags after DST_DISK_SHARED */
 	u64 primary_node;
 	char primary_host[DST_DISK_HOST];
@@ -127,7 +129,7 @@ struct dstb_newer_text {
 
 u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost);
 u32 dstb_super_bytes(const struct dstb_super *super);
-bool dstb_super_has_room_for_sums(const struct dstb_super *super);
+bool dstb_super_has_room(const struct dstb_super *super, bool guest);
 u32 dstb_disk_max_lost(u32 nr_nodes);
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf);
 void dstb_disk_set_sequence(void *buf, u64 sequence);

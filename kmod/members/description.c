@@ -33,6 +33,9 @@ static void note_node(struct dstb_super *super, const struct dstb_node *node)
 static void note_roles(struct dstb_members *members)
 {
 	members->super->successor = READ_ONCE(members->request.successor);
+	scoped_guard(spinlock_irq, &members->set->lock)
+		if (members->request.names_writers)
+			members->super->writers = members->request.writers;
 	dstb_locations_note_own(members);
 	if (!READ_ONCE(members->request.find_forward_export))
 		return;
@@ -162,6 +165,7 @@ bool dstb_description_committed(struct dstb_members *members)
 {
 	scoped_guard(spinlock_irq, &members->set->lock) {
 		members->stored = members->super->settings;
+		members->stored_writers = members->super->writers;
 		wake_up_var(&members->stored);
 	}
 	dstb_journal_committed(members->path->parity, &members->super->journal);

@@ -160,10 +160,14 @@ struct dstb_map_io {
  * struct dstb_record_request - what the attachment of a primary asks for
  * @successor:	see struct dst_disk_primary
  * @find_forward_export: look for the forward export again
+ * @names_writers: use @writers. Both are under the lock of the node set
+ * @writers:	of a guest's disk
  */
 struct dstb_record_request {
 	u32 successor;
 	bool find_forward_export;
+	bool names_writers;
+	struct dstb_writers writers;
 };
 
 /**
@@ -203,6 +207,7 @@ struct dstb_quiesce {
  * @kept_lock:	protects @kept
  * @last_written: what the disks have got of @super. Only the meta_wq uses this
  * @stored:	the settings that a quorum is known to have. Under the lock of @set
+ * @stored_writers: the same for the writers of a guest's disk. A change wakes @stored
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for work on the meta_wq
  * @map_io:	writes the extent map
  * @recall_work: clears the hot bits, and then pauses the nodes whose exports are being suspended
@@ -235,6 +240,7 @@ struct dstb_members {
 	struct mutex kept_lock; /* protects kept */
 	struct dstb_last_written last_written;
 	struct dstb_settings stored;
+	struct dstb_writers stored_writers;
 	void *super_bufs;
 	struct dstb_map_io map_io;
 	struct work_struct recall_work;

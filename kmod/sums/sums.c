@@ -84,7 +84,7 @@ int dstb_sums_init(struct dstb_sums *sums, const struct dstb_super *super)
 {
 	sums->state = super->sums;
 	sums->state.era++;
-	if (!super->sums.off && !dstb_super_has_room_for_sums(super))
+	if (!super->sums.off && !dstb_super_has_room(super, super->guest))
 		sums->state = (struct dstb_sums_state) {};
 	else if (!super->sums.salt || !sums->state.era)
 		sums->state = new_state(sums, super->sums.off);

@@ -48,6 +48,7 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
  * @export:	name of the export
  * @timeline:	of the volume. Its sessions get that plus 1 as the instance
  * @sessions:	with the role FORWARD, until their commands have ended; also of a former export
+ * @reads_only:	it is a guest's disk, whose standbys do not write
  * @hand_over:	a standby asks for the volume. Must not sleep
  */
 struct dstb_forward {
@@ -58,6 +59,7 @@ struct dstb_forward {
 	char export[DSTB_EXPORT_NAME_LEN];
 	u64 timeline;
 	struct list_head sessions;
+	bool reads_only;
 	void (*hand_over)(struct dstb_forward *forward);
 };
 

@@ -508,6 +508,10 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 	if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)) &&
 	    cmd->op == DST_WIRE_WRITE)
 		verify_write(cmd, msg->payload_crc);
+	/* The standby may not know yet that the volume has become a guest's disk. */
+	if (unlikely(tc->session->forward) && tc->session->forward->reads_only &&
+	    cmd->op != DST_WIRE_READ && cmd->op != DST_WIRE_FLUSH)
+		cmd->refusal = DST_WIRE_EROFS;
 	if (unlikely(tc->session->forward) && waits_for_turn(cmd))
 		return;
 	llist_add(&cmd->ready, &tc->ready);

@@ -195,7 +195,7 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 
 	dstb_grant_welcome(&sess->grant, w);
 	/* A standby can't know what its primary has flushed. So all its writes get FUA. */
-	if (bdev_write_cache(bdev) && !sess->forward)
+	if (bdev_write_cache(bdev) && (!sess->forward || sess->forward->reads_only))
 		device |= DST_WIRE_DEV_VWC;
 	/* The initiator uses the WELCOME of its first connection. */
 	if (!tc->login.hello.conn)

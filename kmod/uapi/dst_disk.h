@@ -428,6 +428,8 @@ enum dst_setting {
 
 #define DST_DISK_EXTENSION_SUMS		1U	/* a struct dst_disk_sums_state; not kept */
 #define DST_DISK_EXTENSION_NO_SUMS	2U	/* no data; kept. Checksums are turned off */
+/* A struct dst_disk_writers: the volume is a guest's disk. Needs format 1 and DST_DISK_SHARED. */
+#define DST_DISK_EXTENSION_WRITERS	3U
 
 /**
  * struct dst_disk_extension - data of a later release that earlier ones can do without
@@ -441,6 +443,28 @@ struct dst_disk_extension {
 	__le16 flags;
 	__le32 bytes;
 	__u8 data[];
+} __attribute__((packed));
+
+/**
+ * struct dst_disk_writer - a machine that may write to a guest's disk. All zero: none
+ * @ticket:	a random number that only this machine has, until it detaches the volume
+ * @host:	its name, for the operator; may be empty
+ * @reserved:	0
+ */
+struct dst_disk_writer {
+	__le64 ticket;
+	char host[DST_DISK_HOST];
+	__le32 reserved;
+} __attribute__((packed));
+
+/**
+ * struct dst_disk_writers - the writes of all other machines fail
+ * @now:	the writer
+ * @next:	takes the place of the writer before its own first write
+ */
+struct dst_disk_writers {
+	struct dst_disk_writer now;
+	struct dst_disk_writer next;
 } __attribute__((packed));
 
 #define DST_DISK_SUM_BLOCK	8U	/* sectors that have one sum */

@@ -132,6 +132,20 @@ enum dst_role {
 	DST_ROLE_FORWARD,
 };
 
+/**
+ * enum dst_naming - What a machine is to be for a guest's disk.
+ * @DST_NAMING_WRITER: the writer. It displaces the writer and the next writer
+ * @DST_NAMING_NEXT: the next writer, which becomes the writer at its first
+ *   write. It displaces the next writer
+ * @DST_NAMING_NOBODY: neither. If it was the writer, the next writer takes its
+ *   place
+ */
+enum dst_naming {
+	DST_NAMING_WRITER,
+	DST_NAMING_NEXT,
+	DST_NAMING_NOBODY,
+};
+
 /*
  * The kind of an address.
  */
@@ -253,6 +267,7 @@ enum dst_advice {
 	DST_ADVICE_WHY_REJECTED,
 	DST_ADVICE_UNNAMED_KEY,
 	DST_ADVICE_FIREWALL,
+	DST_ADVICE_UPGRADE,
 };
 
 enum {
@@ -505,6 +520,13 @@ enum {
 	DST_A_VOLUME_CHECKSUMS_TOTAL,
 	DST_A_VOLUME_CHECKSUMS_DONE,
 	DST_A_VOLUME_CHECKSUMS_RENEWED,
+	DST_A_VOLUME_GUEST,
+	DST_A_VOLUME_TICKET,
+	DST_A_VOLUME_WRITER,
+	DST_A_VOLUME_WRITER_TICKET,
+	DST_A_VOLUME_NEXT_WRITER,
+	DST_A_VOLUME_NEXT_TICKET,
+	DST_A_VOLUME_NAMING,
 
 	__DST_A_VOLUME_MAX,
 	DST_A_VOLUME_MAX = (__DST_A_VOLUME_MAX - 1)
@@ -721,6 +743,8 @@ enum {
 	DST_CMD_VOLUME_UPGRADE,
 	DST_CMD_KEY_SET,
 	DST_CMD_KEY_GET,
+	DST_CMD_VOLUME_TICKET,
+	DST_CMD_VOLUME_WRITER,
 
 	__DST_CMD_MAX,
 	DST_CMD_MAX = (__DST_CMD_MAX - 1)

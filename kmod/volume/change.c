@@ -33,11 +33,16 @@ static bool turns_sums(const struct dstb_change *c)
 	return c->no_sums != c->vol->sums.state.off;
 }
 
+static bool makes_guest(const struct dstb_change *c)
+{
+	return c->guest != c->vol->members.super->guest;
+}
+
 static bool needs_quorum(const struct dstb_change *c)
 {
 	return renames(c) || c->failover_ms != c->vol->set.client.failover_ms || c->witness ||
 	       c->format != c->vol->members.super->format || c->draft || changes_table(c) ||
-	       turns_sums(c);
+	       turns_sums(c) || makes_guest(c);
 }
 
 static int report_busy(struct dstb_errmsg *errmsg, int err, const char *what)
@@ -79,6 +84,7 @@ void dstb_change_begin(struct dstb_change *c, struct dstb_volume *vol, struct ds
 	*c = (struct dstb_change) {
 		.vol = vol, .effect = effect, .errmsg = errmsg,
 		.format = vol->members.super->format, .no_sums = vol->sums.state.off,
+		.guest = vol->members.super->guest,
 		.failover_ms = vol->set.client.failover_ms, .settings = vol->set.settings,
 	};
 	strscpy(c->name, vol->set.client.name);
@@ -129,9 +135,14 @@ int dstb_change_check(const struct dstb_change *c)
 	if (!err && needs_quorum(c))
 		err = check_quorum(c);
 	if (!err && c->failover_ms != vol->set.client.failover_ms)
-		err = dstb_failover_check(vol, c->failover_ms, vol->members.super->shared,
-					  c->errmsg);
-	if (!err && turns_sums(c) && !dstb_super_has_room_for_sums(vol->members.super))
+		err = dstb_failover_check(vol, c->failover_ms,
+					  vol->members.super->shared || c->guest, c->errmsg);
+	if (!err && makes_guest(c) && dstb_settings_check(&c->settings, true))
+		err = dstb_error(c->errmsg, -EINVAL, "%s", dstb_settings_check(&c->settings, true));
+	if (!err && makes_guest(c))
+		err = dstb_failover_check_guest(vol, c->errmsg);
+	if (!err && (turns_sums(c) || makes_guest(c)) &&
+	    !dstb_super_has_room(vol->members.super, c->guest))
 		err = dstb_error(c->errmsg, -ENOSPC,
 				 "a later release has filled the superblock. Use that release for this change");
 	if (!err && changes_table(c))
@@ -201,6 +212,9 @@ static int apply_change(struct dstb_change *c)
 	WRITE_ONCE(super->format, c->format);
 	if (turns_sums(c))
 		dstb_sums_turn(&c->vol->sums, c->no_sums);
+	/* The attachment then assembles the volume again, for another kind of device. */
+	super->guest = c->guest;
+	super->shared |= c->guest;
 	super->failover_ms = c->failover_ms;
 	WRITE_ONCE(c->vol->set.client.failover_ms, c->failover_ms);
 	if (c->witness) {

@@ -197,6 +197,12 @@ static void start_core(struct dstb_node_set *set)
 	spin_unlock_irq(&set->lock);
 }
 
+/* A new volume gets the oldest format that suffices. */
+static u32 format_of(const struct dstb_volume_config *cfg)
+{
+	return cfg->sharing == DSTB_GUEST ? DSTB_GUEST_FORMAT : 0;
+}
+
 /* Opens the nodes of a new volume, makes its map, and starts the recovery core. */
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct dstb_errmsg *errmsg)
@@ -218,7 +224,8 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 	if (err)
 		return err;
 	dstb_machines_update(&vol->set);
-	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, errmsg) ?:
+	err = dstb_failover_check(vol, cfg->failover_ms, cfg->sharing, errmsg) ?:
+	      dstb_check_releases(&vol->set, format_of(cfg), errmsg) ?:
 	      inspect_disks(&vol->set, cfg->overwrite, errmsg) ?:
 	      lay_out(vol, cfg, errmsg) ?: own_disks(&vol->set, errmsg);
 	if (err)
@@ -259,7 +266,9 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	strscpy(super->name, vol->set.client.name, sizeof(super->name));
 	super->failover_ms = cfg->failover_ms;
 	super->next_number = vol->set.nr_nodes % DSTB_MAX_NODES;
-	super->shared = cfg->shared;
+	super->shared = cfg->sharing;
+	super->guest = cfg->sharing == DSTB_GUEST;
+	super->format = format_of(cfg);
 	super->sums = cfg->sums;
 	vol->set.client.failover_ms = cfg->failover_ms;
 	dstb_super_fill_params(super, vol->set.binding.draft);

@@ -163,6 +163,7 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 		c.failover_ms = edit->failover_ms;
 	if (edit->sets_sums)
 		c.no_sums = edit->no_sums;
+	c.guest |= edit->guest;
 	if (edit->policy[0] || edit->nr_params)
 		err = draft_layout(&c, edit);
 	else if (dstb_setting(&vol->set, DST_SET_ROLLBACK) && !c.settings.of[DST_SET_ROLLBACK])

@@ -56,6 +56,18 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 	return err;
 }
 
+/* Checks that a running volume can become a guest's disk. Its table of nodes can't change. */
+int dstb_failover_check_guest(const struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+{
+	if (vol->members.super->format < DSTB_GUEST_FORMAT)
+		return dstb_advise(errmsg, -ENOEXEC, DST_ADVICE_UPGRADE,
+				   "a guest's disk needs format 1.1, which DST 1.0 can't use");
+	if (READ_ONCE(vol->device.openers))
+		return dstb_error(errmsg, -EBUSY, "volume '%s' is in use (mounted, exported, open)",
+				  vol->set.client.name);
+	return dstb_failover_check(vol, vol->set.client.failover_ms, true, errmsg);
+}
+
 /* Checks the location of a new disk for a running volume. */
 int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_location *node,
 			     struct dstb_errmsg *errmsg)

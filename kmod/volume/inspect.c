@@ -180,3 +180,19 @@ int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
 			return dstb_advise(errmsg, all[i].err, all[i].advice, "%s", all[i].message);
 	return fatal_signal_pending(current) ? -EINTR : 0;
 }
+
+/* Checks that the machines of the nodes know a format. Their table can't change. */
+int dstb_check_releases(const struct dstb_node_set *set, u32 format, struct dstb_errmsg *errmsg)
+{
+	struct dstb_release_text text;
+	u32 release, i;
+
+	for (i = 0; i < set->nr_nodes; i++) {
+		release = dstb_endpoint_release(set->nodes[i]->ep);
+		if (dstb_release_lacks(release, format))
+			return dstb_error(errmsg, -ENOEXEC,
+					  "the machine of node %u runs DST %s. Upgrade it first",
+					  set->nodes[i]->number, dstb_release_text(release, &text));
+	}
+	return 0;
+}

@@ -10,18 +10,16 @@ static int check_machines(const struct dstb_change *c)
 	const struct dstb_node_set *set = &c->vol->set;
 	struct dstb_release_text text;
 	u32 release, i;
+	int err;
 
-	for (i = 0; i < set->nr_nodes; i++) {
-		release = dstb_endpoint_release(set->nodes[i]->ep);
+	for (i = 0; i < set->nr_nodes; i++)
 		if (!dstb_node_is_up(set->nodes[i]))
 			return dstb_error(c->errmsg, -EAGAIN,
 					  "node %u is away, and its machine may have an older DST. Bring it back, replace it or remove it first",
 					  set->nodes[i]->number);
-		if (dstb_release_lacks(release, c->format))
-			return dstb_error(c->errmsg, -ENOEXEC,
-					  "the machine of node %u runs DST %s. Upgrade it first",
-					  set->nodes[i]->number, dstb_release_text(release, &text));
-	}
+	err = dstb_check_releases(set, c->format, c->errmsg);
+	if (err)
+		return err;
 	release = dstb_watch_standbys(set).oldest;
 	if (dstb_release_lacks(release, c->format))
 		return dstb_error(c->errmsg, -ENOEXEC, "a standby runs DST %s. Upgrade it first",

@@ -138,9 +138,11 @@ static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	update_use(&vol->set);
 	set_capacity(disk, vol->set.map.geo.capacity);
 	/* The device of a shared volume outlives this primary: attach/proxy.c. */
-	if (vol->members.super->shared)
+	vol->sharing = vol->members.super->guest  ? DSTB_GUEST :
+		       vol->members.super->shared ? DSTB_SHARED : DSTB_UNSHARED;
+	if (vol->sharing)
 		disk->flags |= GENHD_FL_HIDDEN;
-	vol->set.write_through = vol->members.super->shared || vol->path.parity;
+	vol->set.write_through = vol->sharing == DSTB_SHARED || vol->path.parity;
 	vol->path.disk = disk;
 	/* Dropped by volume_free_disk(), which runs only if the disk was added. */
 	kref_get(&vol->kref);

@@ -44,6 +44,13 @@ struct dstb_name_owner {
 	struct completion *news;
 };
 
+/* Which of the attached machines have the block device of a volume. */
+enum dstb_sharing {
+	DSTB_UNSHARED,		/* the primary */
+	DSTB_SHARED,		/* all */
+	DSTB_GUEST,		/* all, but only one of them writes */
+};
+
 enum dstb_stop {
 	DSTB_STOP_CLEAN,	/* after its requests, and with a record of that */
 	DSTB_STOP_QUICK,	/* after its requests, without waiting for any node */
@@ -93,7 +100,7 @@ struct dstb_rescue {
  * @limit:	for a creation: see struct dstb_shape
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
  * @failover_ms: for a creation: see struct dst_disk_super
- * @shared:	for a creation: each attached machine has the block device
+ * @sharing:	for a creation
  * @sums:	for a creation: says only whether checksums are off
  * @prefer:	as a standby, this machine claims the volume before the others
  * @client:	as a standby, it never claims the volume
@@ -125,7 +132,7 @@ struct dstb_volume_config {
 	u32 block_size;
 	u32 failover_ms;
 	struct dstb_sums_state sums;
-	bool shared;
+	enum dstb_sharing sharing;
 	bool prefer;
 	bool client;
 	const struct dstb_name_owner *holder;
@@ -157,6 +164,7 @@ static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
  * @serial:	increases with each new volume; the list is in this order
  * @kref:	held by the list, the disk and each caller of dstb_volume_get()
  * @device:	its name, openers and links in sysfs
+ * @sharing:	when that device was added
  * @users:	held by each running command or query. A stop waits for them before it drains I/O
  * @stopped:	its stop has ended
  * @unused:	completed when @users reaches zero
@@ -181,6 +189,7 @@ struct dstb_volume {
 	u64 serial;
 	struct kref kref;
 	struct dstb_device device;
+	enum dstb_sharing sharing;
 	struct percpu_ref users;
 	struct completion stopped;
 	struct completion unused;
@@ -212,6 +221,7 @@ struct dstb_quiesce_point {
  * @failover_ms: as in struct dst_disk_super; DSTB_KEEP to keep it
  * @sets_sums:	use @no_sums
  * @no_sums:	checksums are to be off
+ * @guest:	it is to become a guest's disk
  * @policy:	the new policy; empty to keep it
  * @nr_params:	length of @params
  * @params:	parameters of the policy to set or to remove. The others stay, if the policy does
@@ -223,6 +233,7 @@ struct dstb_edit {
 	u32 failover_ms;
 	bool sets_sums;
 	bool no_sums;
+	bool guest;
 	char policy[DSTB_POLICY_NAME_LEN];
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
@@ -253,6 +264,7 @@ struct dstb_effect {
  * @name:	its name
  * @format:	its format
  * @no_sums:	it has no checksums
+ * @guest:	it is a guest's disk
  * @failover_ms: its failover time
  * @settings:	its settings
  * @joins:	a node that enters the table at its index, or NULL
@@ -279,6 +291,7 @@ struct dstb_change {
 	char name[DSTB_VOLUME_NAME_LEN];
 	u32 format;
 	bool no_sums;
+	bool guest;
 	u32 failover_ms;
 	struct dstb_settings settings;
 	struct dstb_node *joins;
@@ -427,6 +440,7 @@ int dstb_export_disk(struct net *net, const struct dstb_export_config *cfg,
 /* failover.c */
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct dstb_errmsg *errmsg);
+int dstb_failover_check_guest(const struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_location *node,
 			     struct dstb_errmsg *errmsg);
 int dstb_failover_check_suspend(const struct dstb_node *node, struct dstb_errmsg *errmsg);
@@ -550,6 +564,7 @@ void dstb_table_add(struct dstb_change *c);
 void dstb_table_remove(struct dstb_change *c);
 
 /* upgrade.c */
+int dstb_check_releases(const struct dstb_node_set *set, u32 format, struct dstb_errmsg *errmsg);
 int dstb_volume_upgrade(struct dstb_volume *vol, struct dstb_effect *effect,
 			struct dstb_errmsg *errmsg);
 

@@ -237,7 +237,7 @@ static void check_padding(void)
 	ENDS_WITH(dst_policy_load_opts, reserved, 7);
 	ENDS_WITH(dst_policy_unload_opts, pin_dir, sizeof(char *));
 	ENDS_WITH(dst_trial_node_opts, reserved, 4);
-	ENDS_WITH(dst_volume_opts, reserved, 3);
+	ENDS_WITH(dst_volume_opts, reserved, 2);
 	ENDS_WITH(dst_volume_upgrade_opts, reserved, 7);
 	ENDS_WITH(dst_node_opts, reserved, sizeof(size_t) - 3);
 	ENDS_WITH(dst_volume_assemble_opts, reserved, 5);

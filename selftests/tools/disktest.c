@@ -560,14 +560,40 @@ static void room_for_sums(void)
 	two(6, 5);
 	extend(101, DST_DISK_EXTENSION_KEEP, DST_DISK_EXTENSION_BYTES - 48 - 8);
 	picks(DSTB_DISK_VALID, NULL, 6, "a long extension");
-	CHECK(dstb_super_has_room_for_sums(&seen), "just enough");
+	CHECK(dstb_super_has_room(&seen, false), "just enough");
 	seen.sums = on;
 	dstb_disk_encode(&seen, area.bytes);
 	CHECK(has_sums(&on) && seen.extension_bytes == DST_DISK_EXTENSION_BYTES - 48, "with both");
 	two(6, 5);
 	extend(101, DST_DISK_EXTENSION_KEEP, DST_DISK_EXTENSION_BYTES - 48);
 	picks(DSTB_DISK_VALID, NULL, 6, "a longer extension");
-	CHECK(!dstb_super_has_room_for_sums(&seen), "too little");
+	CHECK(!dstb_super_has_room(&seen, false), "too little");
+}
+
+static void writers_of_a_guest(void)
+{
+	const struct dstb_writers writers = { { 0x0102, "alpha", 0 }, { 3, "beta", 0 } };
+	const u8 *end;
+
+	two(6, 5);
+	end = area.bytes + dstb_super_bytes(&good);
+	good.failover_ms = DST_DISK_MIN_FAILOVER;
+	good.settings.of[DST_SET_NO_WAIT] = 0;
+	good.shared = true;
+	good.guest = true;
+	good.writers = writers;
+	good.sums.salt = 1;
+	CHECK(area.bytes + dstb_disk_encode(&good, area.bytes) == end + 168 + 48, "length");
+	CHECK(!memcmp(end, "\3\0\0\0\240\0\0\0\2\1\0\0\0\0\0\0alpha", 22), "bytes");
+	CHECK(!dstb_disk_decode(area.bytes, sizeof(area.bytes), &seen) && seen.guest &&
+	      !memcmp(&seen.writers, &writers, sizeof(writers)) && seen.sums.salt, "decoded");
+	good.shared = false;
+	dstb_disk_encode(&good, area.bytes);
+	CHECK(dstb_disk_decode(area.bytes, sizeof(area.bytes), &seen), "not shared");
+	good.shared = true;
+	good.writers.next.host[0] = ' ';
+	dstb_disk_encode(&good, area.bytes);
+	CHECK(dstb_disk_decode(area.bytes, sizeof(area.bytes), &seen), "no name of a host");
 }
 
 /* Checks the extents and regions of a volume that has grown to its limit. */
@@ -820,6 +846,7 @@ int main(int argc, char **argv)
 	extensions();
 	extensions_of_sums();
 	room_for_sums();
+	writers_of_a_guest();
 	regions();
 	short_cuts();
 	spans(1, 11);

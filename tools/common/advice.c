@@ -91,6 +91,7 @@ static const char *const texts[] = {
 	[DST_ADVICE_STATUS] = ". See 'dstctl status @'",
 	[DST_ADVICE_STILL_LEAVING] = ". Wait for that, or use 'dstctl volume rebalance @ --cancel'",
 	[DST_ADVICE_UNNAMED_KEY] = ". Start the volume with --key NAME",
+	[DST_ADVICE_UPGRADE] = ". 'dstctl volume upgrade @' gives it that format, for good",
 	[DST_ADVICE_WHY_REJECTED] = ". 'dstctl status' says why it is rejected",
 };
 

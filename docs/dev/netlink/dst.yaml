@@ -103,6 +103,17 @@ definitions:
     doc: What an initiator may do with an export.
     entries: [writer, reader, shared, forward]
   -
+    name: naming
+    type: enum
+    doc: What a machine is to be for a guest's disk.
+    entries:
+      - name: writer
+        doc: the writer. It displaces the writer and the next writer
+      - name: next
+        doc: the next writer, which becomes the writer at its first write. It displaces the next writer
+      - name: nobody
+        doc: neither. If it was the writer, the next writer takes its place
+  -
     name: transport
     type: enum
     doc: The kind of an address.
@@ -145,7 +156,7 @@ definitions:
               no-policy, no-quorum, no-successor, no-such-standby, not-blank, not-given, not-running, old-copy,
               old-shards, only-copy, only-version, open-to-all, other-key, other-namespace, other-volume,
               primary-forward-export, raw-read-only, salvage, shrink, slow-connect, slow-copy, small-disk, split-brain,
-              split-node, standby-forward-export, status, still-leaving, why-rejected, unnamed-key, firewall]
+              split-node, standby-forward-export, status, still-leaving, why-rejected, unnamed-key, firewall, upgrade]
 
 attribute-sets:
   -
@@ -393,6 +404,13 @@ attribute-sets:
       - { name: checksums-total, type: u64, doc: "bytes of written data that should have checksums" }
       - { name: checksums-done, type: u64, doc: "bytes of checksums-total that have them. DST computes the others in the background" }
       - { name: checksums-renewed, type: u64, doc: "bytes that got new checksums since the volume was started, because a crash may have interrupted their writes" }
+      - { name: guest, type: flag, doc: "a guest's disk: it is shared, but only the writer writes" }
+      - { name: ticket, type: u64, doc: "by which the record may name this machine as a writer; 0: it has none" }
+      - { name: writer, type: string, checks: { max-len: 64 }, doc: "the host name of the writer; may be empty" }
+      - { name: writer-ticket, type: u64, doc: "the ticket of the writer; 0: there is none" }
+      - { name: next-writer, type: string, doc: "the host name of the machine that becomes the writer at its first write" }
+      - { name: next-ticket, type: u64, doc: "the ticket of that machine; 0: there is none" }
+      - { name: naming, type: u32, enum: naming, doc: "volume-writer: what the machine with this ticket is to be" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -555,7 +573,7 @@ operations:
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
-                       resync-limit, scan-contents, checksums]
+                       resync-limit, scan-contents, checksums, guest]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -695,7 +713,8 @@ operations:
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, newest-format, format, upgradable, release, primary-release,
                        standby-release, removing, advice, zeroing, dirty-limit, scan-contents, rollback,
-                       checksums, checksums-total, checksums-done, checksums-renewed]
+                       checksums, checksums-total, checksums-done, checksums-renewed,
+                       guest, ticket, writer, writer-ticket, next-writer, next-ticket]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -867,7 +886,7 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
-                       data-digest, accept-data-loss, dirty-limit, scan-contents, rollback, checksums]
+                       data-digest, accept-data-loss, dirty-limit, scan-contents, rollback, checksums, guest]
         reply: *plan-reply
     -
       name: export-set
@@ -1008,6 +1027,28 @@ operations:
         pre: dst-nl-dump-admin
         reply:
           attributes: [name]
+    -
+      name: volume-ticket
+      doc: Give this machine another ticket for a guest's disk, or none. It must be random. EBUSY means that the device is open.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        post: dst-nl-do-end
+        request:
+          attributes: [name, ticket]
+    -
+      name: volume-writer
+      doc: |
+        On the primary of a guest's disk, change the writers that its record names. EREMOTE means that this machine is not the
+        primary. After EINPROGRESS, a later commit may still make the change.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        post: dst-nl-do-end
+        request:
+          attributes: [name, naming, ticket, writer]
 
 mcast-groups:
   list:

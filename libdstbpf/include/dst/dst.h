@@ -334,7 +334,8 @@ struct dst_volume_opts {
 	uint64_t resync_limit;	/* as in struct dst_volume_settings */
 	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
 	uint8_t checksums;	/* of a new volume: an enum dst_switch; 0: the default, on */
-	bool reserved[3];
+	bool guest;		/* a new volume is a guest's disk: see dst_volume__name_writer() */
+	bool reserved[2];
 };
 
 /**
@@ -540,6 +541,32 @@ struct dst_volume_demote_opts {
 int dst_volume__demote(struct dst_handle *handle, const char *name,
 		       const struct dst_volume_demote_opts *opts);
 
+/**
+ * dst_volume__set_ticket() - give this machine another ticket for a guest's disk
+ * @handle:	the handle
+ * @name:	the volume, which is attached here
+ * @ticket:	a random number; 0 for none
+ *
+ * The writes of this machine fail until the record names the ticket.
+ *
+ * Return: 0 or a negative errno: -EBUSY if the device is open.
+ */
+int dst_volume__set_ticket(struct dst_handle *handle, const char *name, uint64_t ticket);
+
+/**
+ * dst_volume__name_writer() - on the primary of a guest's disk, change who may write to it
+ * @handle:	the handle
+ * @name:	the volume
+ * @naming:	what the machine is to be: an enum dst_naming
+ * @ticket:	of that machine. Never name a ticket again that has left the record
+ * @host:	its name, for the operator; or NULL
+ *
+ * Return: 0 if a quorum has stored the change; -EINPROGRESS if that may still happen; -EREMOTE if
+ * this machine is not the primary; or another negative errno.
+ */
+int dst_volume__name_writer(struct dst_handle *handle, const char *name, uint32_t naming,
+			    uint64_t ticket, const char *host);
+
 /** struct dst_quiesce_point - a quiesce. Define it with DST_OPTS() */
 struct dst_quiesce_point {
 	size_t sz;
@@ -696,7 +723,8 @@ struct dst_volume_settings {
 	uint8_t scan_contents;		/* enum dst_switch; see struct dst_volume_opts */
 	bool has_rollback;		/* use rollback */
 	uint8_t checksums;		/* enum dst_switch: each block has a checksum */
-	bool reserved[3];
+	bool guest;			/* it becomes a guest's disk, for good */
+	bool reserved[2];
 };
 
 /**
@@ -808,87 +836,7 @@ int dst_stats__for_each(struct dst_handle *handle, const char *volume, uint32_t 
 
 #include "dst_events.h"
 
-/* Names of states */
-
-/**
- * dst_volume_state__name() - get the name of an enum dst_volume_state
- * @state:	the state
- *
- * Return: for example "active", or "unknown" if the kernel module is newer than the library.
- */
-const char *dst_volume_state__name(uint32_t state);
-
-/**
- * dst_node_state__name() - get the name of an enum dst_node_state
- * @state:	the state
- *
- * Return: for example "in-sync".
- */
-const char *dst_node_state__name(uint32_t state);
-
-/**
- * dst_rejection__name() - get the name of an enum dst_rejection
- * @rejection:	why a node is rejected
- *
- * Return: for example "split-brain".
- */
-const char *dst_rejection__name(uint32_t rejection);
-
-/**
- * dst_provisioning__name() - get the name of an enum dst_provisioning
- * @provisioning: how a disk gets its space
- *
- * Return: for example "thin".
- */
-const char *dst_provisioning__name(uint32_t provisioning);
-
-/**
- * dst_encryption__name() - get the name of an enum dst_encryption
- * @encryption:	how a link is protected
- *
- * Return: for example "old-peer".
- */
-const char *dst_encryption__name(uint32_t encryption);
-
-/**
- * dst_range_kind__name() - get the name of an enum dst_range_kind
- * @kind:	what is wrong with some sectors
- *
- * Return: for example "lost".
- */
-const char *dst_range_kind__name(uint32_t kind);
-
-/**
- * dst_advice__name() - get the name of an enum dst_advice
- * @advice:	the next step after a refusal
- *
- * Return: for example "no-key".
- */
-const char *dst_advice__name(uint32_t advice);
-
-/**
- * dst_io_op__name() - get the name of an enum dst_io_op
- * @op:		the kind of request
- *
- * Return: for example "read".
- */
-const char *dst_io_op__name(uint32_t op);
-
-/**
- * dst_role__name() - get the name of an enum dst_role
- * @role:	the role
- *
- * Return: for example "writer".
- */
-const char *dst_role__name(uint32_t role);
-
-/**
- * dst_event_kind__name() - get the name of an enum dst_event_kind
- * @kind:	the kind
- *
- * Return: for example "volume".
- */
-const char *dst_event_kind__name(uint32_t kind);
+#include "dst_names.h"
 
 #ifdef __cplusplus
 }

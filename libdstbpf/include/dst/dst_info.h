@@ -295,6 +295,15 @@ struct dst_volume_info {
 	 * interrupted their writes
 	 */
 	uint64_t checksums_renewed;
+	bool guest; /* a guest's disk: it is shared, but only the writer writes */
+	uint64_t ticket; /* by which the record may name this machine as a writer; 0: it has none */
+	const char *writer; /* the host name of the writer; may be empty */
+	uint64_t writer_ticket; /* the ticket of the writer; 0: there is none */
+	/*
+	 * the host name of the machine that becomes the writer at its first write
+	 */
+	const char *next_writer;
+	uint64_t next_ticket; /* the ticket of that machine; 0: there is none */
 };
 
 /* A node of a volume. */

@@ -133,6 +133,12 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "checksums_total", number_json(info->checksums_total));
 	json_object_set_new(json, "checksums_done", number_json(info->checksums_done));
 	json_object_set_new(json, "checksums_renewed", number_json(info->checksums_renewed));
+	json_object_set_new(json, "guest", json_boolean(info->guest));
+	json_object_set_new(json, "ticket", number_json(info->ticket));
+	json_object_set_new(json, "writer", text_json(info->writer));
+	json_object_set_new(json, "writer_ticket", number_json(info->writer_ticket));
+	json_object_set_new(json, "next_writer", text_json(info->next_writer));
+	json_object_set_new(json, "next_ticket", number_json(info->next_ticket));
 	return json;
 }
 
