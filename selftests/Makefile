@@ -19,14 +19,14 @@ endif
 # The tests of power cuts build only build/history, from a copy of this folder.
 -include ../bpf/flags.mk
 hostile := $(patsubst policy/%.c,build/%.o,$(wildcard policy/hostile/*.bpf.c))
-disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/format/extensions.h ../kmod/format/settings.h ../kmod/format/release.h ../kmod/version.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
+disk := ../kmod/recovery/record.h ../kmod/recovery/writers.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/format/extensions.h ../kmod/format/settings.h ../kmod/format/release.h ../kmod/version.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
 	../kmod/map/geometry.c ../kmod/map/map.c ../kmod/map/map.h
 peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
 all: $(hostile) build/disktest build/sumtest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
-     build/pools.md build/cluster.md build/snapshots.md build/keys.md build/encryption.md build/howto-machines.md build/howto-pool-disks.md build/howto-second-site.md \
+     build/pools.md build/guests.md build/cluster.md build/snapshots.md build/keys.md build/encryption.md build/howto-machines.md build/howto-pool-disks.md build/howto-second-site.md \
      build/repair.md build/operation.md build/monitoring.md build/failover.md build/parity.md build/howto-send.md build/howto-tls.md build/plain-ssh
 build build/hostile:
 	$(Q)mkdir -p $@

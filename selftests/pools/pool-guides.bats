@@ -235,3 +235,13 @@ kept() { has_filling "$(device_of "$@")"; }
 	on beta export show disk-b --json | jq -e '.cleartext == false'
 	kept alpha data
 }
+
+@test "the guide for guests makes disks, and moves their writer" {
+	bytes=10G pools alpha beta gamma
+	on alpha machine add beta gamma
+	page=guests.md
+	steps "Create a disk" 2
+	steps "Migrate a guest" 2
+	steps "Start a guest elsewhere" 1
+	steps "Make a disk from another volume" 5
+}

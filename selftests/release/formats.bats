@@ -40,7 +40,7 @@ upgraded() {
 	earlier
 	again v /dev/a /dev/b /dev/c
 	intact
-	dstctl volume upgrade v --json | jq -e '.upgraded == false'
+	dstctl volume upgrade v --dry-run --json | jq -e --arg next "$next_format" '.format != $next'
 	later
 	dstctl volume upgrade v | grep "now has format $next_format"
 	volume_is v upgradable false

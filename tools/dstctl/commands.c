@@ -3,8 +3,10 @@
  * The table of commands.
  */
 #include "cmd/snapshot/snapshots.h"
+#include "cmd/volume/guest.h"
 #include "commands.h"
 #include "machine_options.h"
+#include "role_options.h"
 #include "snapshot_options.h"
 
 static const struct option_def no_options[] = { { 0 } };
@@ -53,6 +55,9 @@ static const char overwrite_help[] = "use disks that are not blank. ALL DATA ON 
 static const char fewer_help[] = "also if the data gets fewer copies. THE OTHERS ARE ERASED";
 static const char forget_help[] = "also if it may have data that no other node has. THAT IS LOST";
 
+static const char guest_help[] =
+	"a guest's disk: any machine can open it, and the one that acquires it writes";
+
 static const struct option_def volume_create_options[] = {
 	{ .name = "policy", .arg = "NAME", .needed = true, .own_check = true,
 	  .help = "where data is stored: mirror, spread, stripe, or another of 'policy list'" },
@@ -78,6 +83,7 @@ static const struct option_def volume_create_options[] = {
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
 	{ .name = "shared",
 	  .help = "all attached machines have the device. With --raw: share the export" },
+	{ .name = "guest", .help = guest_help },
 	{ .name = "prefer", .help = prefer_help },
 	{ .name = "raw", .help = "show one export as it is, without a policy or metadata" },
 	{ .name = "read-only", .help = "with --raw: the volume takes no writes" },
@@ -144,28 +150,12 @@ static const struct option_def volume_attach_options[] = {
 	{ 0 },
 };
 
-static const struct option_def volume_services_options[] = {
-	{ .name = "remove", .help = "the volume has no services any more. They keep running" },
-	{ 0 },
-};
-
 static const struct option_def volume_failback_options[] = {
 	{ .name = "accept-data-loss", .help = "WRITES THAT ONLY THE OLD COPIES HAVE ARE LOST" },
 	{ .name = "replaces", .arg = "VOL", .help = "the old volume, if it has another name" },
 	{ .name = "on", .arg = "MACHINES", .help = "those that get copies (default: as before)" },
 	{ .name = "witness-on", .arg = "MACHINES", .help = "with --on: those that get witnesses" },
 	{ .name = "failover", .arg = "SECONDS", .help = "the failover time (default: as before)" },
-	{ 0 },
-};
-
-static const struct option_def volume_demote_options[] = {
-	{ .name = "force",
-	  .help = "also without a standby, and while it is in use: requests fail" },
-	{ .name = "failed",
-	  .help = "a service has failed here. Take over again only after a pause" },
-	{ .name = "to", .arg = "MACHINE",
-	  .help = "the host name or address of the standby that takes over" },
-	{ .name = "all", .help = "each volume of which this machine is the primary" },
 	{ 0 },
 };
 
@@ -177,6 +167,7 @@ static const struct option_def volume_set_options[] = {
 	  .help = "in pools: DST may move its nodes, to heal or to rebalance (default on)" },
 	{ .name = "class", .arg = "NAME",
 	  .help = "move its copies to pools of this class, or with 'none' to the default pools" },
+	{ .name = "guest", .help = "make it a guest's disk, for good. It must not be in use" },
 	{ .name = "local", .help = "with --failover: attach no standbys to a volume in pools" },
 	{ .name = "name",
 	  .arg = "NAME",
@@ -398,11 +389,6 @@ static const struct option_def monitor_options[] = {
 	{ 0 },
 };
 
-static const struct option_def volume_stop_options[] = {
-	{ .name = "force", .help = "stop it although it is in use. Requests under way fail" },
-	{ 0 },
-};
-
 static const struct option_def export_suspend_options[] = {
 	{ .name = "force", .help = "also if it has the last copy in sync. The volume then waits" },
 	{ 0 },
@@ -464,6 +450,7 @@ static const struct option_def volume_clone_options[] = {
 	{ .name = "failover", .arg = "SECONDS",
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
 	{ .name = "shared", .help = "with --failover: each machine with a copy has the device" },
+	{ .name = "guest", .help = guest_help },
 	{ .name = "only-read",
 	  .help = "only for 'snapshot send': reserve no room for its temporary clone" },
 	{ 0 },
@@ -588,6 +575,7 @@ static const struct option_def copy_clone_options[] = {
 	  .help = "the tag 'node' of each cloned snapshot, such as 0,1 (default: this one)" },
 	{ .name = "shared", .arg = "SECONDS",
 	  .help = "the new volume is shared, with this failover time; the same for all copies" },
+	{ .name = "guest", .help = "with --shared: the new volume is a guest's disk" },
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
 	{ .name = "twin", .arg = "N",
 	  .help = "if --nodes names this one's node several times: which one it is, from 0" },
@@ -637,6 +625,12 @@ const struct command all_commands[] = {
 	  volume_promote },
 	{ "volume", "demote", "[VOL]", 0, 1, "let a standby take over from this primary",
 	  volume_demote_options, volume_demote },
+	{ "volume", "acquire", "VOL", 1, 1, "let only this machine write to a guest's disk",
+	  volume_acquire_options, volume_acquire },
+	{ "volume", "release", "VOL", 1, 1, "end the writes of this machine to a guest's disk",
+	  no_options, volume_release },
+	{ "volume", "writer", "VOL", 1, 1, "on the primary: a step of 'acquire' and 'release'",
+	  volume_writer_options, volume_writer },
 	{ "volume", "services", "VOL [UNIT...]", 1, -1,
 	  "set or show the systemd units that run on the primary", volume_services_options,
 	  volume_services },

@@ -150,17 +150,18 @@ static const json_t *current_superblock(const struct work *w)
 
 /*
  * Prepares a machine for the removal of its former copy. Returns false if the copy must stay. A
- * standby is stopped unless its device is open. The primary of a shared volume still needs the
- * export, for its standbys. Without failover, the primary saves the volume in its configuration,
- * because no other machine starts it at boot.
+ * standby is stopped unless its device is open, or acquired for a guest. The primary of a shared
+ * volume still needs the export for its standbys, unless it has acquired the volume. Without
+ * failover, the primary saves the volume, because no other machine starts it at boot.
  */
 static bool release_copy(const struct work *w, struct machine *machine)
 {
 	if (machine != w->primary)
 		return json_number(machine_volume(machine, w->uuid), "open") ||
+		       json_number(machine_volume(machine, w->uuid), "ticket") ||
 		       stop_volume(w, machine);
 	if (json_number(w->volume, "failover_ms"))
-		return !json_flag(w->volume, "shared");
+		return !json_flag(w->volume, "shared") || json_number(w->volume, "ticket");
 	return run(w, machine, WORDS("volume", "save", json_text(w->volume, "name")));
 }
 

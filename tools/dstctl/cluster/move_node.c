@@ -196,7 +196,9 @@ int keep_startable(struct pooled *vol, bool own_changes, const char *next)
  */
 static int free_export(struct pooled *vol, const json_t *node)
 {
-	if (!json_flag(vol->volume, "shared") || !is_on(vol, node, vol->primary))
+	/* The writer of a guest's disk has an export without a disk. */
+	if (!json_flag(vol->volume, "shared") || !is_on(vol, node, vol->primary) ||
+	    json_number(vol->volume, "ticket"))
 		return 0;
 	return demote_primary(vol);
 }

@@ -119,10 +119,12 @@ int announce_address(struct pool *pool);
 bool knows_machines(void);
 const json_t *status_elsewhere(const struct context *ctx);
 int show_elsewhere(const struct context *ctx);
+json_t *addresses_of(struct pooled *vol);
 int find_addresses(const struct context *ctx, json_t *addresses);
 const char *host_name_of(const char *name);
 
 /* placed.c */
+int give_guest_failover(struct context *ctx);
 int placed_create(struct context *ctx);
 const json_t *earlier_machines(struct survey *survey, const char *volume);
 json_t *chosen_names(struct survey *survey, const struct placement *p);

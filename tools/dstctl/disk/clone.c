@@ -273,7 +273,8 @@ static void make_super(struct cloning *c)
 	uuid_copy(new->volume, c->uuid);
 	snprintf(new->name, sizeof(new->name), "%s", c->request->name);
 	new->sequence = old->sequence;
-	new->format = old->format;
+	new->guest = c->request->guest && c->request->shared_ms;
+	new->format = new->guest && !old->format ? DSTB_GUEST_FORMAT : old->format;
 	new->geo = old->geo;
 	new->journal = old->journal;
 	/* The checksums stay valid, because each node keeps its size and its slots. */

@@ -93,6 +93,7 @@ bool disk_write_supers(int fd, struct dstb_super *super);
  * @twin:	if @nodes names the node of this disk several times, which of them it is, from 0
  * @force:	the caller knows that the disk is a snapshot
  * @shared_ms:	the volume is shared, and has this failover time; or 0
+ * @guest:	with @shared_ms: it is a guest's disk
  */
 struct clone_request {
 	const char *name;
@@ -101,6 +102,7 @@ struct clone_request {
 	u32 twin;
 	bool force;
 	u32 shared_ms;
+	bool guest;
 };
 
 /* clone.c */

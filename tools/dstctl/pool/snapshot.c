@@ -346,21 +346,20 @@ static int remove_unfinished(const struct pool *pool, const char *volume)
  * @pool:	the pool, which does not have that copy yet
  * @snapshot:	a ready one
  * @tags:	of the copy, with "volume" and "uuid"
- * @nodes:	as for disk_clone()
- * @twin:	likewise
- * @shared_ms:	as for disk_clone()
+ * @how:	as for disk_clone(), without the name, the uuid and the force
  *
  * The LV gets the name of a copy only after it has got its new identity. So nothing can export it
  * while it could be taken for a node of the origin.
  *
  * Return: an exit status.
  */
-int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags, const char *nodes,
-		   u32 twin, u32 shared_ms)
+int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
+		   const struct clone_request *how)
 {
 	const struct clone_request request = {
-		.name = json_text(tags, "volume"), .uuid = json_text(tags, "uuid"),
-		.nodes = nodes, .twin = twin, .force = true, .shared_ms = shared_ms,
+		.name = json_text(tags, "volume"), .uuid = json_text(tags, "uuid"), .force = true,
+		.nodes = how->nodes, .twin = how->twin, .shared_ms = how->shared_ms,
+		.guest = how->guest,
 	};
 	const char *lv = pool_lv(pool, name_snapshot(tags));
 	const char *copy = pool_lv(pool, copy_name(request.name, request.uuid));

@@ -36,7 +36,7 @@ int snapshot_remove(const struct pool *pool, const json_t *snapshot);
 const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy);
 int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but);
 int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
-		   const char *nodes, u32 twin, u32 shared_ms);
+		   const struct clone_request *how);
 
 /* damage.c */
 #define CHECK_PIECE	1048576U

@@ -120,11 +120,13 @@ const json_t *latest_superblock(struct cluster *cluster, const char *uuid)
  * @keys:	of those that belong to the volume: see hints.c
  * @guesses:	of those that may have a node for which there is no hint
  * @lacks_hint:	there is such a node
+ * @writers:	the host names of those that may have a guest's disk open
  */
 struct search {
 	json_t *keys;
 	json_t *guesses;
 	bool lacks_hint;
+	json_t *writers;
 };
 
 static bool is_found(struct cluster *cluster, const char *uuid, const json_t *node)
@@ -178,6 +180,15 @@ static void add_copy(struct cluster *cluster, const json_t *copy, struct search 
 		json_array_append(search->keys, json_object_get(export, "primary"));
 }
 
+/* The writers of a guest's disk need no copy. One that does not answer is left out. */
+static void add_writers(const json_t *volume, struct search *search)
+{
+	if (*json_text(volume, "writer"))
+		json_array_extend(search->writers, WORDS(json_text(volume, "writer")));
+	if (*json_text(volume, "next_writer"))
+		json_array_extend(search->writers, WORDS(json_text(volume, "next_writer")));
+}
+
 /* Returns true if the machine knows anything of the volume. */
 static bool add_view(struct cluster *cluster, const struct machine *machine, struct search *search)
 {
@@ -189,6 +200,8 @@ static bool add_view(struct cluster *cluster, const struct machine *machine, str
 	if (is_primary_status(machine_volume(machine, uuid)) ||
 	    (!cluster_primary(cluster, uuid) && !superblock_of(machine_copy(machine, uuid))))
 		add_nodes(cluster, uuid, volume, search);
+	if (is_primary_status(volume))
+		add_writers(volume, search);
 	json_array_foreach(copies_on(machine), i, lv)
 		if (json_is(lv, "owner", HOST_OWNER))
 			add_copy(cluster, lv, search);
@@ -206,7 +219,10 @@ static bool add_view(struct cluster *cluster, const struct machine *machine, str
  */
 int cluster_add_members(struct cluster *cluster)
 {
-	struct search search = { .keys = kept(json_array()), .guesses = known_pools(cluster) };
+	struct search search = {
+		.keys = kept(json_array()), .guesses = known_pools(cluster),
+		.writers = kept(json_array()),
+	};
 	const struct machine *here = cluster->all, *m;
 	size_t known = cluster->nr;
 	bool any = false;
@@ -218,7 +234,7 @@ int cluster_add_members(struct cluster *cluster)
 	if (!any && (cluster->search || (*here->pool && *json_text(here->view, "error"))))
 		search.lacks_hint = true;
 	return (search.lacks_hint && cluster_try(cluster, search.guesses)) ||
-	       cluster_try(cluster, search.keys) ||
+	       cluster_try(cluster, search.keys) || cluster_try(cluster, search.writers) ||
 	       (known == cluster->nr && cluster_require(cluster, search.keys));
 }
 

@@ -26,6 +26,31 @@ const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	return buf;
 }
 
+static const char *writer_name(const json_t *volume, const char *key, const char *host)
+{
+	if (!json_number(volume, key))
+		return "nobody";
+	if (json_number(volume, key) == json_number(volume, "ticket"))
+		return "this machine";
+	return *json_text(volume, host) ? json_text(volume, host) : "another machine";
+}
+
+/* Says who may write to a guest's disk. Returns "shared" or "" for other volumes. */
+const char *writers_text(const json_t *volume, char buf[static MESSAGE_SIZE])
+{
+	bool has_next = json_number(volume, "next_ticket");
+
+	if (!json_flag(volume, "guest"))
+		return json_flag(volume, "shared") ? "shared" : "";
+	if (!json_number(volume, "writer_ticket") && !has_next)
+		return "a guest's disk without a writer";
+	sprintf(buf, "a guest's disk, written by %.64s%s%.64s",
+		writer_name(volume, "writer_ticket", "writer"),
+		has_next ? " and next by " : "",
+		has_next ? writer_name(volume, "next_ticket", "next_writer") : "");
+	return buf;
+}
+
 /* Returns the "services" of a volume, or "" if it has none. A long list is cut. */
 const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 {
@@ -57,7 +82,10 @@ static void add_common_problems(json_t *volume, const char *who)
 					who, "Check the link and the primary's export",
 					"Or, on a machine that all reach, run"),
 			    "dstctl volume promote %s", name);
-	if (json_flag(volume, "users_outdated"))
+	if (json_flag(volume, "users_outdated") && json_flag(volume, "guest"))
+		add_problem(problems, "users-outdated",
+			    "it may lack writes that its guest here has made or seen. Requests fail until the guest has closed it. End the guest, and start it again");
+	else if (json_flag(volume, "users_outdated"))
 		add_problem(problems, "users-outdated",
 			    "it was started without a quorum while it was open here, and may lack what its users have seen. Requests fail until all have closed it. Unmount it, and mount it again");
 	if (json_flag(volume, "standby_lacks_copies"))

@@ -131,6 +131,7 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 
 /* roles.c */
 const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+const char *writers_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void add_primary_problems(json_t *volume);
 void add_standby_problems(json_t *volume);

@@ -197,12 +197,12 @@ static void print_upkeep(FILE *out, const json_t *volume, int columns)
 
 static void print_role(FILE *out, const json_t *volume, int columns)
 {
-	char role[MESSAGE_SIZE], text[MESSAGE_SIZE + 64];
+	char role[MESSAGE_SIZE], writers[MESSAGE_SIZE], text[2 * MESSAGE_SIZE + 64];
 
 	if (!json_number(volume, "failover_ms"))
 		return;
-	snprintf(text, sizeof(text), "%s%s; failover after %ju s",
-		 json_flag(volume, "shared") ? "shared; " : "", role_text(volume, role),
+	snprintf(text, sizeof(text), "%s%s%s; failover after %ju s", writers_text(volume, writers),
+		 json_flag(volume, "shared") ? "; " : "", role_text(volume, role),
 		 (uintmax_t)json_number(volume, "failover_ms") / 1000);
 	print_wrapped(out, text, columns);
 	snprintf(text, sizeof(text), "services: %s", services_text(volume, role));
@@ -233,7 +233,8 @@ static void print_releases(FILE *out, const json_t *volume, int columns)
 		snprintf(where, sizeof(where), "node %ju", (uintmax_t)json_number(node, "index"));
 		add_release(line, volume, json_text(node, "release"), where);
 	}
-	if (json_flag(volume, "upgradable"))
+	/* Format 1.1 only adds guests' disks, so no other volume should get it. */
+	if (json_flag(volume, "upgradable") && !json_is(volume, "newest_format", "1.1"))
 		fprintf(line, ". The volume keeps format %s until 'dstctl volume upgrade %s'",
 			json_text(volume, "format"), json_text(volume, "name"));
 	fclose(line);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/pooled.h"
+#include "cmd/volume/guest.h"
 
 /* The agent for Pacemaker has a file here for each volume that it runs: see ocf-volume.in. */
 #define MANAGED	"/run/dst-pacemaker/"
@@ -43,7 +44,9 @@ static int save_export(const struct dst_export_info *info, void *arg)
 	json_t *json;
 	char *device;
 
-	if (is_pool_device(info->device))
+	if (is_pool_device(info->device) ||
+	    (!strcmp(info->device, "none") && is_acquired(all->ctx, info->name) &&
+	     !is_in_config("exports", info->name)))
 		return 0;
 	device = stable_path(all->paths, info->device);
 	json = json_pack("{s:s, s:s, s:o, s:b, s:o, s:b, s:b, s:I}", "name", info->name, "device",
@@ -102,6 +105,8 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	err = dst_node__for_each(all->ctx->dst, info->name, save_node,
 				 &(struct collection){ all->ctx, nodes, all->paths, false });
 	if (err || managed || is_fill_volume(info) ||
+	    (info->ticket && !all->with_pooled && is_acquired(all->ctx, info->name) &&
+	     !is_in_config("volumes", info->name)) ||
 	    (!all->with_pooled && !has_local_disk(nodes) &&
 	     pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
 		json_decref(params);

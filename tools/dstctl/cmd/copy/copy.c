@@ -146,8 +146,10 @@ static int clone_lv(const struct context *ctx, const struct pool *pool, const ch
 	snapshot = ready_snapshot(pool, ctx->args[0]);
 	json_object_set(tags, CLASS_TAG, json_object_get(snapshot, CLASS_TAG));
 	return !snapshot ||
-	       snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"), (u32)twin,
-			      (u32)seconds * 1000);
+	       snapshot_clone(pool, snapshot, tags, &(struct clone_request){
+		       .nodes = option(ctx, "nodes"), .twin = (u32)twin,
+		       .shared_ms = (u32)seconds * 1000, .guest = option(ctx, "guest"),
+	       });
 }
 
 /* A copy keeps its key. A new one gets that of the pool, unless a tag names another. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/snapshot/rollback.h"
+#include "cmd/volume/guest.h"
 
 #define SETTLE_MS	3000	/* for udev to close a device, or a shared one to get a setting */
 #define POLL_US		50000
@@ -66,7 +67,7 @@ static int change_mark(const struct context *ctx, uint64_t old, uint64_t new)
 			return EXIT_REFUSED;
 		}
 	}
-	if (store_mark(ctx, new))
+	if ((new && become_only_writer(ctx)) || store_mark(ctx, new))
 		return EXIT_REFUSED;
 	if (old && !new)
 		control_services(name, "start");
@@ -169,7 +170,7 @@ static int write_ranges(const struct context *ctx, const json_t *volume, uint64_
 		return usage_error(ctx, "give ascending ranges of chunks, such as 0+16,64+1");
 	if (json_number(volume, "rollback") != mark || !(mark & ROLLBACK_WRITES))
 		return refuse_with(ESTALE, "volume %s is not in this rollback", ctx->args[0]);
-	if (store_mark(ctx, mark) ||
+	if (store_mark(ctx, mark) || become_only_writer(ctx) ||
 	    (strcmp(from, "clone") ? write_from_snapshot(from, volume, &update) :
 				     write_from_clone(ctx, volume, &update)))
 		return EXIT_REFUSED;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/pooled.h"
+#include "cmd/volume/guest.h"
 
 #define MAX_RULES	16
 
@@ -108,30 +109,40 @@ static int is_clear(const struct dst_export_info *info, void *arg)
 }
 
 /* The module refuses a list that would cut off a machine which uses the export. */
-int update_pool_exports(const struct context *ctx, const struct pool *pool)
+static int update_export(const struct context *ctx, const struct pool *pool, const char *name,
+			 const char *key)
 {
+	const json_t *allow = json_object_get(export_of_copy(pool, name, key), "allow");
 	bool tls = json_flag(pool->config, "tls");
-	const char *rules[MAX_RULES], *name;
-	const json_t *copy, *allow;
-	size_t i, k;
+	const char *rules[MAX_RULES];
+	size_t k;
 	int err;
 
-	DST_OPTS(dst_export_settings, settings, .allow = rules, .tls = tls, .no_tls = !tls);
-	json_array_foreach(pool->copies, i, copy) {
-		name = json_text(copy, "name");
-		allow = json_object_get(export_of_copy(pool, name, json_text(copy, "key")),
-					"allow");
-		for (k = 0; k < MAX_RULES; k++)
-			rules[k] = word_at(allow, k);
-		settings.nr_allow = (uint32_t)json_array_size(allow);
-		/* A module of 1.0 may still be loaded, and refuses this setting. */
-		settings.cleartext = json_flag(pool->config, "cleartext") ? DST_ON :
-				     dst_export__for_each(ctx->dst, name, is_clear, NULL) > 0 ?
-				     DST_OFF : DST_KEEP;
-		err = dst_export__set(ctx->dst, name, &settings);
-		if (err && err != -ENOENT)
-			return refused(ctx);
-	}
+	DST_OPTS(dst_export_settings, settings, .allow = rules, .tls = tls, .no_tls = !tls,
+		 .nr_allow = (uint32_t)json_array_size(allow));
+	for (k = 0; k < MAX_RULES; k++)
+		rules[k] = word_at(allow, k);
+	/* A module of 1.0 may still be loaded, and refuses this setting. */
+	settings.cleartext = json_flag(pool->config, "cleartext") ? DST_ON :
+			     dst_export__for_each(ctx->dst, name, is_clear, NULL) > 0 ?
+			     DST_OFF : DST_KEEP;
+	err = dst_export__set(ctx->dst, name, &settings);
+	return err && err != -ENOENT ? refused(ctx) : 0;
+}
+
+int update_pool_exports(const struct context *ctx, const struct pool *pool)
+{
+	json_t *forward_keys = forward_export_keys(ctx);
+	const json_t *copy, *key;
+	const char *name;
+	size_t i;
+
+	json_array_foreach(pool->copies, i, copy)
+		if (update_export(ctx, pool, json_text(copy, "name"), json_text(copy, "key")))
+			return EXIT_REFUSED;
+	json_object_foreach(forward_keys, name, key)
+		if (update_export(ctx, pool, name, json_string_value(key)))
+			return EXIT_REFUSED;
 	return 0;
 }
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cmd/snapshot/transport.h"
+#include "cmd/volume/guest.h"
 
 /* Has the volume that is open. */
 static struct snapshot_job taken;
@@ -253,7 +254,7 @@ static int write_difference(struct reception *r)
 		return EXIT_REFUSED;
 	close_volume();
 	mark = json_number(r->state, "mark");
-	fd = store_mark(r->ctx, mark) ? -1 :
+	fd = store_mark(r->ctx, mark) || become_only_writer(r->ctx) ? -1 :
 	     open_volume_here(r->ctx, r->ctx->args[0], O_WRONLY | O_EXCL);
 	status = fd < 0 || apply_records(r, fd);
 	close(fd);

@@ -138,7 +138,9 @@ int check_rollback_unused(struct rollback *r)
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		if (running_on(vol, m) && check_unused_on(r, m))
 			return EXIT_REFUSED;
-	return !option(vol->ctx, "force") && check_users_are_known(vol);
+	/* The mark of the rollback shuts the other users of a guest's disk out. */
+	return !option(vol->ctx, "force") && !json_flag(vol->volume, "guest") &&
+	       check_users_are_known(vol);
 }
 
 int check_rollback_writable(const struct rollback *r)

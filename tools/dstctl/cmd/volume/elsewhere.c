@@ -112,6 +112,20 @@ int show_elsewhere(const struct context *ctx)
 	return runs_elsewhere(&vol, ctx) ? print_remote(&vol) : refused(ctx);
 }
 
+/* Returns the addresses of the nodes on the other machines that answer. */
+json_t *addresses_of(struct pooled *vol)
+{
+	json_t *addresses = kept(json_array());
+	const struct machine *m;
+
+	for (m = vol->cluster.all + 1; m < cluster_end(&vol->cluster); m++)
+		if (node_on(vol, m) && !why_unusable(m))
+			json_array_extend(addresses,
+					  WORDS(copy_address(json_object_get(m->view, "pool"),
+							     vol->copy, vol->key)));
+	return addresses;
+}
+
 /**
  * find_addresses() - prepare this machine to attach a volume of which it has no node
  * @ctx:	the command line
@@ -124,7 +138,6 @@ int show_elsewhere(const struct context *ctx)
 int find_addresses(const struct context *ctx, json_t *addresses)
 {
 	static struct pooled vol;
-	const struct machine *m;
 	const json_t *units;
 
 	if (pooled_open(&vol, ctx, NULL) || !vol.uuid)
@@ -140,11 +153,7 @@ int find_addresses(const struct context *ctx, json_t *addresses)
 	    !option(ctx, "client"))
 		warn("warning: this machine can take over now. Prepare the services: %s %s %s",
 		     "dstctl volume services", vol.name, join(units, " "));
-	for (m = vol.cluster.all + 1; m < cluster_end(&vol.cluster); m++)
-		if (node_on(&vol, m) && !why_unusable(m))
-			json_array_extend(addresses,
-					  WORDS(copy_address(json_object_get(m->view, "pool"),
-							     vol.copy, vol.key)));
+	json_array_extend(addresses, addresses_of(&vol));
 	return key_give(&vol.cluster, vol.key, vol.primary, vol.cluster.all) ||
 	       cluster_lock(&vol.cluster, "");
 }

@@ -34,7 +34,7 @@ bool needs_other_machine(const struct context *ctx)
 	const struct command *command = ctx->command;
 
 	return command->verb && ctx->nargs && !option(ctx, "name") && !option(ctx, "heal") &&
-	       !option(ctx, "class") && !getenv(STEP_VARIABLE) &&
+	       !option(ctx, "class") && !option(ctx, "guest") && !getenv(STEP_VARIABLE) &&
 	       (has_word(split(FORWARDED, ","), textf("%s %s", command->object, command->verb)) ||
 		names_successor(ctx)) &&
 	       path_exists(CLUSTER_FILE) && goes_to_pools(ctx) &&

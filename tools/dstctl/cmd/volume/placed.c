@@ -245,9 +245,22 @@ static int create_on(const struct request *r, const json_t *names)
 	if (option(r->ctx, "parity"))
 		json_array_extend(words, WORDS(textf("--param=data=%ju", (uintmax_t)r->data),
 					       textf("--param=parity=%ju", (uintmax_t)r->parity)));
-	if (!r->fails_over && (option(r->ctx, "shared") || option(r->ctx, "prefer")))
-		return refuse("--shared and --prefer need failover, with three machines");
+	if (!r->fails_over &&
+	    (option(r->ctx, "shared") || option(r->ctx, "guest") || option(r->ctx, "prefer")))
+		return refuse("--shared, --guest and --prefer need failover, with three machines");
 	return parse_words(&named, r->ctx, words) ?: pooled_create(&named);
+}
+
+/* A guest's disk needs failover. Adds the default to its command line, if that has none. */
+int give_guest_failover(struct context *ctx)
+{
+	const struct context given = *ctx;
+	json_t *words = word_list((const char *const *)ctx->args);
+
+	if (!option(ctx, "guest") || option(ctx, "failover"))
+		return 0;
+	json_array_extend(pass_options(ctx, words, ""), WORDS("--failover", DEFAULT_FAILOVER));
+	return parse_words(ctx, &given, words);
 }
 
 int placed_create(struct context *ctx)

@@ -48,14 +48,16 @@ static const char *shared_word(const struct cloning *c)
 {
 	const struct context *ctx = c->vol.ctx;
 
-	return option(ctx, "shared") ? textf("--shared=%s", option(ctx, "failover")) : NULL;
+	return option(ctx, "shared") || option(ctx, "guest") ?
+	       textf("--shared=%s", option(ctx, "failover")) : NULL;
 }
 
 /* Returns the value of the tag "clone". Only the same request may resume an unfinished clone. */
 static const char *request_of(const struct cloning *c)
 {
-	return textf("%s:%s:%zu%s", json_text(c->snapshot, "id"), join(c->nodes, "+"), c->nr_data,
-		     shared_word(c) ? textf(":%s", option(c->vol.ctx, "failover")) : "");
+	return textf("%s:%s:%zu%s%s", json_text(c->snapshot, "id"), join(c->nodes, "+"), c->nr_data,
+		     shared_word(c) ? textf(":%s", option(c->vol.ctx, "failover")) : "",
+		     option(c->vol.ctx, "guest") ? ":guest" : "");
 }
 
 /*
@@ -106,6 +108,34 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 	return i == json_array_size(names) && !earlier ? holders : names;
 }
 
+/* Adds the witness that the failover of a clone with the copies c->names needs, if it can. */
+static void choose_witness(struct cloning *c, const char *name, json_t *witnesses)
+{
+	static struct wish wish = { .witness = true };
+	static struct survey s;
+	const json_t *earlier;
+	const struct machine *m;
+	int chosen;
+	size_t i;
+
+	if (survey_take(&s, NULL))
+		return;
+	wish.bytes = disk_size_for(0, lvm_number(c->snapshot, "data_offset"), 0);
+	for (i = 0; word_at(c->names, i); i++) {
+		m = cluster_find(&c->vol.cluster, word_at(c->names, i));
+		m = cluster_locate(&s.cluster, m->pool);
+		if (m)
+			wish.marks[m - s.cluster.all] = MARK_COPY | MARK_TAKEN;
+	}
+	earlier = earlier_machines(&s, name);
+	chosen = choose_machine(&s.view, &wish);
+	if (earlier || chosen != NO_INDEX)
+		json_array_extend(witnesses, WORDS(earlier ? word_at(earlier, i) :
+							     s.cluster.all[chosen].name));
+	survey_end(&s);
+	json_array_extend(c->names, witnesses);
+}
+
 static int reach_others(struct cluster *cluster, const char *volume, const json_t *names)
 {
 	size_t known = cluster->nr;
@@ -142,6 +172,11 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 		if (json_array_size(absent_holders(cluster, c->snapshot)))
 			warn("warning: can't use %s, so the clone has no copy there",
 			     join(absent_holders(cluster, c->snapshot), ", "));
+	}
+	if (option(ctx, "guest") && json_array_size(c->names) == 2 && !json_array_size(witnesses)) {
+		choose_witness(c, ctx->args[1], witnesses);
+		if (reach_others(cluster, word_at(source, 0), c->names))
+			return EXIT_REFUSED;
 	}
 	c->nr = json_array_size(c->names);
 	c->nr_data = c->nr - json_array_size(witnesses);
@@ -257,6 +292,8 @@ static int make_copies(struct cloning *c, bool here)
 			command = create_words(vol, disk_size(c, i), i >= c->nr_data, c->names);
 		json_array_extend(command, WORDS(textf("--tag=clone=%s", request_of(c)),
 						 c->sources[i] ? shared_word(c) : NULL));
+		if (c->sources[i] && option(vol->ctx, "guest"))
+			json_array_extend(command, WORDS("--guest"));
 		json_array_extend(command, c->options[i]);
 		machine_ask(machine_at(c, i), command);
 	}
@@ -350,7 +387,7 @@ static int add_failover(struct cloning *c, json_t *standbys)
 		return 0;
 	if (on_primary(vol, WORDS("volume", "set", vol->name, "--local", "--failover", seconds)))
 		return EXIT_REFUSED;
-	if (shared_word(c))
+	if (option(vol->ctx, "shared"))
 		warn_shared(vol->name);
 	for (i = 0; i < c->nr_data; i++) {
 		if (machine_at(c, i) == vol->primary)
@@ -375,8 +412,10 @@ int volume_clone(struct context *ctx)
 	if (json_array_size(source) != 2)
 		return usage_error(ctx, "'%s' is not VOL@SNAP. 'dstctl snapshot create' makes one",
 				   ctx->args[0]);
-	if (!option_number(ctx, "failover", 10, 3600, &seconds))
+	if (give_guest_failover(ctx) || !option_number(ctx, "failover", 10, 3600, &seconds))
 		return EXIT_USAGE;
+	if (option(ctx, "shared") && option(ctx, "guest"))
+		return usage_error(ctx, "--guest can't be combined with --shared");
 	/* A write to such a clone could fill the pool. */
 	if (option(ctx, "only-read") && !strstr(ctx->args[1], ".send-"))
 		return usage_error(ctx, "only 'snapshot send' may use --only-read. Leave it out");

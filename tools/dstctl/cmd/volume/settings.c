@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/pooled.h"
+#include "cmd/volume/guest.h"
 
 #define MIN_RESYNC_LIMIT	(64 << 10)	/* a smaller one probably lacks its suffix */
 #define MIN_DIRTY_LIMIT		(1024 << 20)	/* less probably lacks its suffix */
@@ -332,6 +332,8 @@ int volume_set(struct context *ctx)
 		return volume_set_healing(ctx);
 	if (option(ctx, "class"))
 		return volume_set_class(ctx);
+	if (option(ctx, "guest"))
+		return volume_set_guest(ctx);
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
 	    !take_limit(ctx, &settings) || !take_dirty_limit(ctx, &settings) ||
 	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/pooled.h"
+#include "cmd/volume/guest.h"
 #include "disk/disk.h"
 
 #define UDEV_READ_MS	3000
@@ -136,6 +137,8 @@ static void show_role(const struct dst_volume_info *info)
 	print_field("failover", "after %u s%s", info->failover_ms / 1000,
 		    info->prefer ? ", to this machine first" : "");
 	print_field("role", "%s", role_text(json, buf));
+	if (info->guest)
+		print_field("use", "%s", writers_text(json, buf));
 	json_object_set_new(json, "services", services_of(info->name));
 	if (*services_text(json, buf))
 		print_field("services", "%s", buf);
@@ -174,7 +177,7 @@ static int show_text(const struct dst_volume_info *info)
 	print_field("mode", "%s%s",
 		    info->read_only ? "read-only" : "read-write",
 		    info->role == DST_ROLE_SHARED ? ", export shared" :
-		    info->shared ? ", shared" : "");
+		    info->shared && !info->guest ? ", shared" : "");
 	print_field("open", "%u", info->open);
 	if (info->held)
 		print_field("held", "%u requests wait", info->held);
@@ -227,7 +230,7 @@ static int note_standby(const struct dst_volume_info *info, void *stands_by)
 int volume_stop(struct context *ctx)
 {
 	DST_OPTS(dst_volume_stop_opts, opts, .force = option(ctx, "force"));
-	bool stands_by = false;
+	bool stands_by = false, acquired = is_acquired(ctx, ctx->args[0]);
 	int64_t end = 0;
 	char path[64];
 	int err;
@@ -249,7 +252,7 @@ int volume_stop(struct context *ctx)
 				   "--force stops it anyway, and its requests fail");
 	if (err)
 		return refused(ctx);
-	if (update_links())
+	if (update_links() || (acquired && remove_forward_export(ctx)))
 		return EXIT_REFUSED;
 	/* Give the primary time to notice that this standby is gone, before a script asks it. */
 	if (stands_by)

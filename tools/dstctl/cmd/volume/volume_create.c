@@ -174,6 +174,8 @@ static int check_kind(const struct context *ctx)
 		return usage_error(ctx, "--class is for pools, so it takes no nodes");
 	if (!option(ctx, "on") && (option(ctx, "witness-on") || option(ctx, "async-on")))
 		return usage_error(ctx, "--witness-on and --async-on need --on MACHINES");
+	if (option(ctx, "guest") && (option(ctx, "raw") || option(ctx, "shared")))
+		return usage_error(ctx, "--guest can't be combined with --shared or --raw");
 	if (option(ctx, "raw"))
 		return check_raw(ctx);
 	if (option(ctx, "read-only"))
@@ -228,9 +230,11 @@ int volume_create(struct context *ctx)
 	int status;
 
 	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
-		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
+		 .shared = option(ctx, "shared"), .guest = option(ctx, "guest"),
+		 .raw = option(ctx, "raw"),
 		 .overwrite = option(ctx, "overwrite") && !option(ctx, "raw"));
-	if (!volume_options(ctx, &opts) || !take_failover(ctx, &failover) ||
+	if (give_guest_failover(ctx) || !volume_options(ctx, &opts) ||
+	    !take_failover(ctx, &failover) ||
 	    !take_switch(ctx, "checksums", "on", "off", &opts.checksums) ||
 	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;

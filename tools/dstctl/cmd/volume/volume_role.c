@@ -65,7 +65,7 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 {
 	struct role role = { .ctx = ctx };
 	int result = wait_until(ctx, now_ms() + ms, check, &role);
-	char text[MESSAGE_SIZE];
+	char text[MESSAGE_SIZE], writers[MESSAGE_SIZE];
 
 	*reached = result > 0;
 	if (result >= 0 && json_number(role.volume, "major"))
@@ -75,9 +75,8 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 	if (result >= 0 && ctx->json)
 		print_json(json_incref(role.volume));
 	else if (result >= 0)
-		printf("%s: %s%s\n", ctx->args[0], json_flag(role.volume, "shared") ? "shared; " :
-		       "",
-		       role_text(role.volume, text));
+		printf("%s: %s%s%s\n", ctx->args[0], writers_text(role.volume, writers),
+		       json_flag(role.volume, "shared") ? "; " : "", role_text(role.volume, text));
 	if (result >= 0 && json_is(role.volume, "state", "standby") &&
 	    *json_text(role.volume, "reason") && check == is_settled && !option(ctx, "client"))
 		warn("warning: this machine can't take over now: %s",

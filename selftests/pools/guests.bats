@@ -1,0 +1,121 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Guests' disks in pools: the commands find the writer by themselves, and a machine needs no copy.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+load ../lib/pools
+load ../lib/guests
+
+export BATS_TEST_TIMEOUT=600
+
+# guest_disk: v has copies on a and b. w has the witness, and c nothing
+guest_disk() {
+	pools a b w c
+	on a machine add b w c
+	on a volume create v --size 20M --on a,b --witness-on w --guest
+	on a volume acquire v
+}
+# migrates FROM TO MARK: as a manager of guests does it
+migrates() {
+	on "$2" volume acquire v --next
+	opens "$2"
+	write_mark "$1" "$3"
+	sync "$(device "$1")"
+	has_mark "$2" "$3"
+	write_mark "$2" "$3" 1
+	has_role "$2" primary
+	cannot_write "$1"
+	closes "$1"
+	on "$1" volume release v
+}
+
+@test "a guest migrates to a machine with a copy, to one without, to the witness, and back" {
+	guest_disk
+	opens a
+	refused "in use on a" on c volume acquire v
+	not runs_on c v
+	migrates a b 1
+	migrates b c 2
+	all_well a b c
+	refused "in use on c" on a volume acquire v
+	refused "in use on c" on a volume delete v
+	migrates c w 3
+	not runs_on c v
+	migrates w a 4
+	closes a
+	on a volume release v
+	all_well a b w c
+	on c volume delete v
+}
+
+# bats test_tags=slow
+@test "a guest that has not written yet migrates again, and starts elsewhere when its machine has died" {
+	guest_disk
+	opens a
+	write_mark a 1
+	on b volume acquire v --next
+	opens b
+	closes a
+	on c volume acquire v --next
+	opens c
+	write_mark b 2
+	write_mark c 3
+	sync "$(device c)"
+	cannot_write b
+	closes b
+	isolate c
+	on a volume acquire v
+	has_mark a 3
+	background write_mark c 4
+	reconnect c
+	not wait "$background"
+	has_mark a 3
+	closes c
+	on c volume release v
+	not runs_on c v
+}
+
+# bats test_tags=slow
+@test "a volume and a clone become guests' disks, which are rolled back and resized" {
+	pools a b w
+	on a volume create base --size 20M --on a,b --witness-on w --failover 10
+	on a snapshot create base first
+	on b volume upgrade base
+	on b volume set base --guest
+	on b volume acquire base
+	on w volume clone base@first v --guest
+	equal places "$(places a)" a,b/w
+	on b volume acquire v
+	write_mark b 1
+	on a snapshot create v one
+	has_role b primary
+	write_mark b 2
+	opens b
+	refused "in use on b" on a snapshot rollback v one
+	on a volume resize v --size 32M
+	equal sectors "$(sectors "$(device b)")" 65536
+	closes b
+	on a snapshot rollback v one
+	has_mark a 1
+	on a volume acquire v
+	write_mark a 3
+}
+
+# bats test_tags=slow
+@test "while a guest runs, its machine loses its copy, changes its access and saves its configuration" {
+	guest_disk
+	opens a
+	on a node replace v 0 --on c
+	retry 120 eval 'tick a c; [[ $(holders) != *a* ]]'
+	write_mark a 1
+	has_mark b 1
+	pool a --allow 10.9.0.0/24
+	on a export show v | grep 10.9.0.0/24
+	on a config save
+	not inside a grep '"none"' /etc/dst/config.json
+	closes a
+	on b volume delete v
+	not on a export show v
+}
