@@ -179,6 +179,15 @@ static void update_links(unsigned int m)
 	}
 }
 
+void machine_isolate(unsigned int m, bool cut)
+{
+	for (unsigned int other = 0; other < MACHINES; other++) {
+		links[m][other].cut = cut && other != m;
+		links[other][m].cut = cut && other != m;
+	}
+	update_links(m);
+}
+
 /* What a machine without power has no more. */
 static void take_apart(unsigned int m)
 {

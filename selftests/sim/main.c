@@ -113,6 +113,8 @@ int main(int argc, char **argv)
 		run(seed, (rounds + 3) / 4, without);
 	else if (seed % PARITY_SEEDS - OUTAGES < 1000)
 		outages_run(seed, rounds);
+	else if (seed % PARITY_SEEDS - GUESTS < 1000)
+		guests_run(seed, rounds);
 	/* A hundred racks and a hundred other scenarios take turns. */
 	else if (seed >= FIRST_RACK_SEED && !(seed / 100 % 2))
 		rack_run(seed, rounds, without);

@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -151,18 +150,6 @@ static pid_t write_somewhere(double limit)
 
 /* ---- the outages ---- */
 
-static void isolate(unsigned int m, unsigned int cut)
-{
-	for (unsigned int other = 0; other < MACHINES; other++) {
-		if (other == m)
-			continue;
-		links[m][other].cut = cut;
-		links[other][m].cut = cut;
-		link_update(m, other);
-		link_update(other, m);
-	}
-}
-
 static void lose_packets(unsigned int percent)
 {
 	unsigned int home = (unsigned int)volume.home;
@@ -184,10 +171,10 @@ static void copy_falls_silent(void)
 	say("the copy is silent for %.1f s, and misses %u changes", end - now(), nr);
 	for (i = 0; i < nr; i++)
 		changes[i] = draw_change(first + pick(2));
-	isolate(FAR, 1);
+	machine_isolate(FAR, true);
 	load = load_begin(changes, nr, 2);
 	watch_until(end);
-	isolate(FAR, 0);
+	machine_isolate(FAR, false);
 	load_end(load);
 	expect_in_sync(5);
 }
@@ -196,12 +183,12 @@ static void expect_patience(unsigned int m, double seconds, const bool *is_impat
 {
 	pid_t load;
 
-	isolate(m, 1);
+	machine_isolate(m, true);
 	load = write_somewhere(60);
 	watch_until(now() + seconds);
 	if (*is_impatient)
 		finding("the copy was given up within %.1f s", seconds);
-	isolate(m, 0);
+	machine_isolate(m, false);
 	load_end(load);
 }
 
@@ -309,18 +296,11 @@ static void check_data(void)
 static void create_volume(u64 seed)
 {
 	unsigned int home = pick(2) * 2; /* machine 2 has no copy */
-	char nodes[3][64];
 
 	volume = (struct volume){ .nr_disks = 2, .disks = { 0, FAR }, .witness = true,
 				  .mebibytes = MEBIBYTES, .cache = pick(2), .home = (int)home };
 	machine_init(seed);
-	for (unsigned int i = 0; i < 3; i++)
-		snprintf(nodes[i], sizeof(nodes[i]), "%s", where(home, i < 2 ? i : WITNESS));
-	machine_enter(home);
-	if (shell("dstctl volume create " VOLUME
-		  " --policy mirror --checksums %s '%s' '%s' --witness '%s'",
-		  checksums ? "on" : "off", nodes[0], nodes[1], nodes[2]))
-		finding("there is no volume");
+	create_with_dstctl("");
 	expected = memset(get_memory(NULL, MEBIBYTES * SLOT), 0, MEBIBYTES * SLOT);
 	expect_in_sync(120);
 }

@@ -37,6 +37,7 @@
 #define PARITY_SEEDS 100000 /* of each four ranges of this length, the second has parity */
 #define PARITY_RACKS 50000 /* in such a range, the first of 20000 racks */
 #define OUTAGES 77000 /* in each other range, the first of 1000 scenarios of outage.c */
+#define GUESTS 79000 /* the same for guests.c */
 #define BACKLOG (8 << 20) /* bytes: the least that DST allows */
 #define HISTORY_LOG "/tmp/history"
 
@@ -305,6 +306,8 @@ void machine_init(u64 seed);
 /* The machine loses power: its disks lose their caches. Then it boots, with the same disks. */
 void machine_off(unsigned int m);
 void machine_on(unsigned int m);
+/* Cuts all its links, or restores them. */
+void machine_isolate(unsigned int m, bool cut);
 unsigned int machine_of(unsigned int disk);
 /* Returns the set of its disks. */
 unsigned int disks_of(unsigned int m);
@@ -430,6 +433,8 @@ enum start { TO_CREATE, TO_ASSEMBLE, TO_ATTACH };
 int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, enum start how,
 		    struct dst_volume_spec **spec);
 void volume_create(void);
+/* Creates a mirror of disks 0 and 1 with a witness, and with the default timeouts. */
+void create_with_dstctl(const char *options);
 /* Returns the seconds in which the volume must get over any fault of a minority. */
 double volume_patience(void);
 /* Returns the bytes of a row of extents. */
@@ -796,8 +801,9 @@ void kernel_listen(const char *regex);
 /* Reads new lines of the kernel's log. */
 void kernel_check(void);
 
-/* ---- outage.c and rack/: the other kinds of scenario ---- */
+/* ---- outage.c, guests.c and rack/: the other kinds of scenario ---- */
 
+void guests_run(u64 seed, unsigned int rounds);
 void outages_run(u64 seed, unsigned int rounds);
 void rack_run(u64 seed, unsigned int rounds, const char *without);
 

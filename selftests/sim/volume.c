@@ -338,6 +338,20 @@ void volume_create(void)
 	used_size = volume_status(m).info.size;
 }
 
+void create_with_dstctl(const char *options)
+{
+	unsigned int m = (unsigned int)volume.home;
+	char nodes[3][64];
+
+	for (unsigned int i = 0; i < 3; i++)
+		snprintf(nodes[i], sizeof(nodes[i]), "%s", where(m, i < 2 ? i : WITNESS));
+	machine_enter(m);
+	if (shell("dstctl volume create " VOLUME
+		  " --policy mirror --checksums %s %s '%s' '%s' --witness '%s'",
+		  checksums ? "on" : "off", options, nodes[0], nodes[1], nodes[2]))
+		finding("there is no volume");
+}
+
 u64 volume_row(const struct dst_volume_info *info)
 {
 	return (u64)(parity.data ?: info->columns) * SLOT;

@@ -136,6 +136,29 @@ pooled() {
 	dev=/dev/dst/v
 	sleep 10
 }
+# failing_over GIB DISK DISK: like whole, but with the machines of the quick start, and with failover
+failing_over() {
+	local access=(--allow 192.0.2.0/24 --allow 198.51.100.0/24) from=(192.0.2.1 "$there" 198.51.100.3) hosts=(alpha beta gamma) i
+	make_hosts
+	echo "2 add $((1 << 21)) 1" > /sys/module/simdisk/parameters/command
+	echo "2 delay 100 100" > /sys/module/simdisk/parameters/command
+	for i in 0 1 2; do on "${hosts[i]}" dstctl export add "d$i" "/dev/sim$i" --listen "${from[i]}" "${access[@]}"; done
+	on alpha dstctl volume create v --policy mirror --size "$1G" export:d0 "dst://$there/d1" --witness "dst://${from[2]}/d2" --failover 15
+	on beta dstctl volume attach v
+	dev=/dev/dst/v
+} > /dev/null
+device_on() { echo "/dev/$(basename "$(readlink "/sys/dev/block/$(on "$1" dstctl volume show v --json | jq -r '"\(.major):\(.minor)"')")")"; }
+make_guest() {
+	on alpha dstctl volume upgrade v
+	on alpha dstctl volume set v --guest
+	on alpha dstctl volume acquire v
+	dev=$(device_on alpha)
+} > /dev/null
+prepare_migration() {
+	on beta dstctl volume acquire v --next
+	on alpha dstctl volume promote v
+	next_dev=$(device_on beta)
+} > /dev/null
 unpool() {
 	local host
 	on alpha dstctl volume delete v > /dev/null
