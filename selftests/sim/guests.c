@@ -6,6 +6,7 @@
  * - A run finds each write that an earlier run has flushed.
  * - From then on it reads only its own writes, and no earlier run gets a write acknowledged.
  * - The latest run fails only if its machine was cut off or lost power. Otherwise it goes on.
+ * - It does fail if its machine has stepped down before a flush.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -33,6 +34,7 @@ enum stage { WAITS, WORKS, PAUSES, PAUSED };
  * @ticket:	of that machine
  * @stage:	an enum stage
  * @writes:	how many were acknowledged
+ * @unflushed:	no flush has followed the last one
  * @failed:	a request has failed
  * @may_fail:	a fault or a later run explains that
  * @has_read:	@found is valid
@@ -45,6 +47,7 @@ struct run {
 	u64 ticket;
 	int stage;
 	unsigned int writes;
+	bool unflushed;
 	bool failed;
 	bool may_fail;
 	bool has_read;
@@ -78,6 +81,7 @@ static bool flush_all(int fd, struct run *run, const u64 *known)
 {
 	if (fdatasync(fd))
 		return false;
+	run->unflushed = false;
 	for (unsigned int block = 0; block < BLOCKS; block++)
 		if (known[block] != run->found[block])
 			run->flushed[block] = known[block];
@@ -97,6 +101,7 @@ static bool write_and_read(int fd, struct run *run, u64 *known, u64 *buf)
 	all->established = all->established > number ? all->established : number;
 	known[block] = *buf;
 	run->writes++;
+	run->unflushed = true;
 	block = pick(BLOCKS);
 	if (!read_block(fd, buf, block))
 		return false;
@@ -383,13 +388,19 @@ static void guest_starts_twice(void)
 static void machine_fails(void)
 {
 	unsigned int m = pick(2) ? current->host : pick(MACHINES);
+	struct run *run = current;
+	bool must_fail;
 
 	begin_fault(m);
 	wait_for(pick(20000) / 1000.0);
+	must_fail = m == run->host && run->pid && run->unflushed && !volume_status(m).there;
 	if (m == current->host && pick(2))
 		start_on(other_than(m, m));
 	wait_for(pick(3000) / 1000.0);
 	end_fault(m);
+	if (must_fail && await_write(run))
+		finding("run %td goes on, although its machine has stepped down before a flush",
+			run - all->runs);
 }
 
 static void operator_promotes(void)
