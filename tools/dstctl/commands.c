@@ -4,6 +4,7 @@
  */
 #include "cmd/snapshot/snapshots.h"
 #include "cmd/volume/guest.h"
+#include "cmd/volume/writer.h"
 #include "commands.h"
 #include "machine_options.h"
 #include "role_options.h"

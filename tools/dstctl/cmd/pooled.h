@@ -74,8 +74,10 @@ int extend_group(const struct context *ctx, const struct pool *pool, json_t *fre
 int lock_disks(void);
 int make_from_disks(const struct context *ctx, struct pool *pool);
 
-/* pool_access.c */
+/* pool_export.c */
 json_t *export_of_copy(const struct pool *pool, const char *copy, const char *key);
+
+/* pool_access.c */
 int take_pool_access(const struct context *ctx, struct pool *pool, uint8_t cleartext);
 int update_pool_exports(const struct context *ctx, const struct pool *pool);
 int provide_pool_keys(const struct context *ctx, const struct pool *pool);

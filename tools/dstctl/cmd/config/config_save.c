@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/pooled.h"
-#include "cmd/volume/guest.h"
+#include "cmd/volume/forward_export.h"
 
 /* The agent for Pacemaker has a file here for each volume that it runs: see ocf-volume.in. */
 #define MANAGED	"/run/dst-pacemaker/"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/snapshot/rollback.h"
-#include "cmd/volume/guest.h"
+#include "cmd/volume/writer.h"
 
 #define SETTLE_MS	3000	/* for udev to close a device, or a shared one to get a setting */
 #define POLL_US		50000

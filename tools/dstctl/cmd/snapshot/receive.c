@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "cmd/snapshot/transport.h"
-#include "cmd/volume/guest.h"
+#include "cmd/volume/writer.h"
 
 /* Has the volume that is open. */
 static struct snapshot_job taken;

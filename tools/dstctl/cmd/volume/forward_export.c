@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/volume/guest.h"
+#include "cmd/volume/forward_export.h"
 
 /* Returns true if CONFIG_FILE has an entry with this name among its @kind, such as "exports". */
 bool is_in_config(const char *kind, const char *name)

@@ -10,7 +10,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "cmd/volume/forward_export.h"
 #include "cmd/volume/guest.h"
+#include "cmd/volume/writer.h"
 
 #define CLAIM_MS	15000	/* after the failover time, for a standby to take over */
 #define MAX_WAIT_MS	75000

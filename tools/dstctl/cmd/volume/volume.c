@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/pooled.h"
-#include "cmd/volume/guest.h"
+#include "cmd/volume/forward_export.h"
 #include "disk/disk.h"
 
 #define UDEV_READ_MS	3000

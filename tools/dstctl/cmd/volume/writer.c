@@ -8,7 +8,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "cmd/volume/guest.h"
+#include "cmd/volume/writer.h"
 
 #define CLOSE_MS	3000	/* for udev, which opens a device after each write to it */
 #define POLL_US		20000
