@@ -43,13 +43,15 @@ scripts += lvm backup reset-counter
 agent := lib/ocf/resource.d/dst/volume
 # The package of a kernel looks only in /etc. If DKMS fails, it runs no later hook, so one must come before.
 hooks := /etc/kernel/preinst.d/dst /etc/kernel/postinst.d/zz-dst
+# The name puts it after hooks that start volumes. AppArmor lets libvirt run no link to another folder.
+libvirt_hook := /etc/libvirt/hooks/qemu.d/zz-dst
 man7 := $(wildcard ../docs/man/*.7)
 # In a build for another architecture, EMULATOR runs its programs.
 run := LD_LIBRARY_PATH=$(LIB)/build $(EMULATOR) build/dstctl
 
 .PHONY: all install uninstall clean check lib libraries always
 all: build/dstctl build/dstctl.bash $(man8) $(units:%=build/%) $(scripts:%=build/%) build/$(rules)
-all: build/ocf-volume build/lvm-sync.so
+all: build/ocf-volume build/libvirt-hook build/lvm-sync.so
 
 lib:
 	$(Q)$(MAKE) --no-print-directory -C $(LIB) V=$(V) WERROR=$(WERROR) PREFIX=$(PREFIX) all
@@ -114,7 +116,7 @@ build/dstctl.8: ../docs/man/dstctl.8.in build/dstctl
 build/prefix: always | build
 	$(Q)echo '$(PREFIX)' | cmp -s - $@ || echo '$(PREFIX)' > $@
 
-$(units:%=build/%) $(scripts:%=build/%) build/ocf-volume: build/%: system/%.in system/hardening.conf build/prefix
+$(units:%=build/%) $(scripts:%=build/%) build/ocf-volume build/libvirt-hook: build/%: system/%.in system/hardening.conf build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e '/@HARDENING@/{r system/hardening.conf' -e 'd}' -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
@@ -155,6 +157,7 @@ install: all
 	$(Q)install -m 644 build/lvm-sync.so $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
 	$(Q)for hook in $(hooks); do install -D -m 755 system/kernel-hook $(DESTDIR)$$hook || exit; done
+	$(Q)install -D -m 755 build/libvirt-hook $(DESTDIR)$(libvirt_hook)
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
 	$(Q)[ -z "$(man7)" ] || install -m 644 $(man7) $(DESTDIR)$(PREFIX)/share/man/man7/
 
@@ -165,7 +168,8 @@ uninstall:
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(snapshot_rules) $(DESTDIR)$(PREFIX)/share/dst/dashboard.json
-	$(Q)rm -f $(hooks:%=$(DESTDIR)%) $(DESTDIR)$(PREFIX)/lib/dst/lvm-sync.so $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
+	$(Q)rm -f $(addprefix $(DESTDIR),$(hooks) $(libvirt_hook))
+	$(Q)rm -f $(DESTDIR)$(PREFIX)/lib/dst/lvm-sync.so $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
 	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 

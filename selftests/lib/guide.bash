@@ -31,6 +31,9 @@ step() {
 	for machine in "${machines[@]}"; do _run_command "$machine" "${1:-0}" || return; done
 }
 
+# steps TITLE N: runs the first N commands of this section
+steps() { local n; section "$1"; for ((n = 0; n < $2; n++)); do step 0 || return; done; }
+
 # skip_step: passes over the next command of the section
 skip_step() {
 	local machines command expected

@@ -34,8 +34,6 @@ on_machine() {
 		sed -E "$fixed s/\\b$id\\b/6107ada6/g; s/data-$id/data-ba1740d5/g; s/pool-$id/pool-f6e6762d/g; s/rollback-$id/rollback-b00081f5/"
 	return "${PIPESTATUS[0]}"
 }
-# steps TITLE N: runs the first N commands of this section
-steps() { local n; section "$1"; for ((n = 0; n < $2; n++)); do step || return; done; }
 # filled MACHINE VOLUME: writes new data there. kept MACHINE VOLUME: the volume has that data
 filled() { head -c 2M /dev/urandom | tee "$BATS_TEST_TMPDIR/data" | dd of="$(device_of "$@")" bs=1M iflag=fullblock oflag=direct conv=fsync status=none; }
 kept() { has_filling "$(device_of "$@")"; }
