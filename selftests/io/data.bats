@@ -376,7 +376,9 @@ ext4() { file_system ext4; }
 # The smallest xfs, with sectors of 512 bytes: its headers and small log writes are in slab pages.
 xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 
+# bats test_tags=slow
 @test "ext4 on stripe over four TCP nodes" { on_stripe 16; ext4; }
+# bats test_tags=slow
 @test "xfs on linear over local and TCP" { on_linear 32; xfs; }
 @test "xfs on mirror over local, TCP and UNIX; the copies are equal" {
 	on_mirror 48
@@ -389,6 +391,7 @@ xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 
 # ---- volumes on volumes
 
+# bats test_tags=slow
 @test "a volume works over an export of a volume over an export of a volume" {
 	policies linear mirror
 	disk a 66

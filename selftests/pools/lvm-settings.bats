@@ -46,6 +46,7 @@ listed() { lvm lvmdevices | awk '{ print $2 }' | sort | xargs; }
 	equal pool "$(lvs -H "${_only_loops[@]}" --noheadings -o discards -S 'lv_name=pool || lv_historical=1' | xargs)" passdown
 }
 
+# bats test_tags=slow
 @test "the devices file gets the disks of the pool, and loses those that leave" {
 	hosts a b c
 	lvm_conf 'devices { use_devicesfile = 1 }'

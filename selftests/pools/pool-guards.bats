@@ -62,6 +62,7 @@ load ../lib/pools
 	not grep . "$BATS_TEST_TMPDIR/requests"
 }
 
+# bats test_tags=slow
 @test "the commands for pools work with a restricted ssh key" {
 	warning_allow "keeps its snapshots"
 	pools a b w

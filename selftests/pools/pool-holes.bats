@@ -19,6 +19,7 @@ has_copy() {
 }
 repairs() { on "$1" node show "$2" --json | jq -r 'map(.checksum_repaired / 1024) | join(" ")'; }
 
+# bats test_tags=slow
 @test "holes in the pools are mended by a read and by a scrub, also after a resize and a reboot" {
 	bytes=8G pools a b w
 	on a volume create v --size 2G --on a,b --witness-on w --failover 10

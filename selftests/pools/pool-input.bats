@@ -65,6 +65,7 @@ undo() { inside a cp -p "$BATS_TEST_TMPDIR/before" "$1"; }
 	intact a
 }
 
+# bats test_tags=slow
 @test "a damaged cluster.json or key is named and kept, and its note is applied after the repair" {
 	local file=/etc/dst/cluster.json slip key
 	warning_allow 'as soon as it can'

@@ -100,6 +100,7 @@ begin_slowly() {
 	intact a
 }
 
+# bats test_tags=slow
 @test "healing waits while it is off, in maintenance, in an outage and for a suspended node" {
 	warning_allow 'learns of this'
 	cluster c d

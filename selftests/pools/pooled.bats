@@ -61,6 +61,7 @@ load ../lib/pools
 	runs_on a plain
 }
 
+# bats test_tags=slow
 @test "a wrong request is refused before anything changes" {
 	hosts a b w
 	pool a
@@ -118,6 +119,7 @@ load ../lib/pools
 	intact a
 }
 
+# bats test_tags=slow
 @test "a copy or a witness moves to another machine, also if its own is away" {
 	warning_allow 'will delete its former copy'
 	pools a b c w

@@ -161,6 +161,7 @@ scattered() {
 	dstctl node resume v 1
 }
 
+# bats test_tags=slow
 @test "a resync passes as many places as the list has. Further ones wait until some are written" {
 	scattered 1025
 	sleep 300
@@ -177,6 +178,7 @@ scattered() {
 	cmp <(sector 129) <(dd if="$new" bs=512 skip=129 count=1 status=none)
 }
 
+# bats test_tags=slow
 @test "a full list of lost sectors leaves room for 54 nodes" {
 	scattered 1024
 	in_sync v 300

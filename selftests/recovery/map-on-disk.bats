@@ -292,6 +292,7 @@ first_write_in() {
 }
 
 # 100 GiB have a map of 2000 KiB, and its two sides end after 4 MiB.
+# bats test_tags=slow
 @test "a volume does not grow until its witness has room for the larger map" {
 	local a b w size
 	policies mirror

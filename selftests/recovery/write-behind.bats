@@ -55,7 +55,7 @@ slow_down() {
 	retry 20 node_is v "$2" slow true
 }
 
-# bats test_tags=latency
+# bats test_tags=latency,slow
 @test "a slow copy is given up, status names it, and it returns when it is fast again" {
 	three 16
 	for node in c:2 a:0; do
@@ -342,6 +342,7 @@ site_lost() {
 	got "$new" /dev/dst/v 4
 }
 
+# bats test_tags=slow
 @test "bursts of first writes, discards and zeroes do not spoil an asynchronous copy" {
 	thin_link 18
 	for _ in {1..40}; do
