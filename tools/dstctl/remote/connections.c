@@ -19,7 +19,7 @@
 #define SSH	"ssh -o BatchMode=yes -o ConnectTimeout=10"
 #define RETRIES		5
 #define RETRY_MS	100	/* the longest first pause. It doubles with each try */
-#define HELLO_MS	1000	/* after so long without a hello, the machine's pool is probed */
+#define HELLO_MS	100	/* after so long without a hello, the machine's pool is probed */
 
 /* Returns the end of the array of machines. */
 struct machine *cluster_end(struct cluster *cluster)
@@ -299,21 +299,22 @@ static const char *ssh_address(const struct machine *machine)
 /* Only a machine with a pool is sure to be on the network of the pools. */
 static void give_up_dead(struct cluster *cluster, size_t first)
 {
-	json_t *addresses = kept(json_array());
+	json_t *pools = kept(json_array()), *logins = kept(json_array());
 	struct machine *m;
 
 	await_replies_until(cluster, now_ms() + HELLO_MS);
-	for (m = cluster->all + first; *cluster->all->pool && m < cluster_end(cluster); m++)
-		if (!m->reply && !m->away)
-			json_array_extend(addresses, WORDS(hinted_address(cluster, m->name),
-							   ssh_address(m)));
-	if (!json_array_size(addresses))
+	for (m = cluster->all + first; *cluster->all->pool && m < cluster_end(cluster); m++) {
+		if (m->reply || m->away || !*hinted_address(cluster, m->name))
+			continue;
+		json_array_extend(pools, WORDS(hinted_address(cluster, m->name)));
+		json_array_extend(logins, WORDS(ssh_address(m)));
+	}
+	if (!json_array_size(pools))
 		return;
-	probe_addresses(addresses);
+	probe_machines(pools, logins);
 	await_replies_until(cluster, 0);
 	for (m = cluster->all + first; m < cluster_end(cluster); m++) {
-		if (m->reply || m->away || !is_silent(hinted_address(cluster, m->name)) ||
-		    !is_silent(ssh_address(m)))
+		if (m->reply || m->away || !is_silent(hinted_address(cluster, m->name)))
 			continue;
 		close(m->lines.fd);
 		program_end(&m->agent, 0);

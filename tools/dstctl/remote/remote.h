@@ -50,7 +50,7 @@ const char *cluster_file_update(json_t *changes);
 
 /* silence.c */
 bool is_silent(const char *uri);
-void probe_addresses(const json_t *uris);
+void probe_machines(const json_t *pools, const json_t *logins);
 
 /* steps.c */
 const char *why_no_step(const struct context *agent, const json_t *words);
