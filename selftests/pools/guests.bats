@@ -119,3 +119,89 @@ migrates() {
 	on b volume delete v
 	not on a export show v
 }
+
+names() { on "$1" machine list --json | jq -r '[.volumes[] | .long_name // .name] | join(" ")'; }
+
+@test "a long name follows its volume through a clone, a rename and a move" {
+	local long=vm-123456789-state-a123456789b123456789c123456789d123456789
+	pools a b w c
+	on a machine add b w c
+	on a volume create "long:$long" --size 20M --on a,b --witness-on w --guest
+	# Stored volumes depend on this rule.
+	equal path "$(on c volume path "long:$long")" /dev/dst/vm-123456789-state.bbb65dbd
+	equal path "$(on c volume path long:v)" /dev/dst/v
+	on c snapshot create "long:$long" one
+	on a volume clone "long:$long@one" long:v-part1 --guest --on a,b --witness-on w
+	equal names "$(names c)" "v-part1 $long"
+	on a volume set long:v-part1 --name v
+	on a volume delete "long:$long" --snapshots
+	equal snapshots "$(snapshots)" ""
+	equal names "$(names c)" v
+	on a volume set v --name "long:$long"
+	on a node replace "long:$long" 1 --on c
+	equal tag "$(on c pool show "long:$long" --json | jq -r '.copies[0].long_name')" $long
+	run -2 on a volume show 'long:a b'
+	[[ $output == *"is not a long name"* ]]
+}
+
+@test "a machine without a copy reads a guest's disk and its snapshot, and is no obstacle afterwards" {
+	local device
+	guest_disk
+	opens a
+	on a volume acquire v --again
+	write_mark a 1
+	on a snapshot create v one
+	write_mark a 2
+	on c volume acquire v --read
+	has_mark c 2
+	equal "read-only" "$(blockdev --getro "$(device c)")" 1
+	write_mark a 3
+	closes a
+	device=$(device_of c "$(basename "$(on c snapshot open v one)")")
+	dd if="$device" bs=4k count=1 iflag=direct status=none | cmp - <(_mark 1)
+	on c snapshot close v one
+	equal copies "$(holders)" "a b w"
+	on c volume acquire v
+	write_mark c 4
+	on a volume set v --name u
+	not runs_on c u
+	on c volume acquire u --read
+	on c snapshot open u one
+	on b volume delete u --snapshots
+	equal left "$(holders)$(snapshots)" ""
+	equal volumes "$(on c volume list --json | jq length)" 0
+}
+
+# bats test_tags=slow
+@test "beside a dead machine, a guest's disk is cloned with all its copies, and is deleted unless it may run there" {
+	guest_disk
+	on a snapshot create v one
+	on a volume create u --size 20M --on b,a --witness-on w --guest
+	on b volume acquire u
+	isolate b
+	sleep 30
+	warning_allow "can't use b|b (is away|will|keeps)|on b"
+	on a volume clone v@one x --guest
+	[[ $({ places a x; } 2> /dev/null) == a,[cw]/[cw] ]]
+	refused "may run there" on a volume delete u
+	on a volume delete v --snapshots
+	reconnect b
+	sleep 30
+	tick a b
+	equal snapshots "$(snapshots)" ""
+	not runs_on b v
+}
+
+@test "a guest's disk whose standby fails to start leaves nothing, and the room counts its copies once" {
+	pools a b w
+	on a machine add b w
+	mkdir -p /dev/dst
+	inside b mount -t tmpfs -o ro tmp /dev/dst
+	run -1 on a volume create v --size 20M --on a,b --witness-on w --guest
+	[[ $output == *"b: can't make the link /dev/dst/v"* ]]
+	equal copies "$(holders)" ""
+	not runs_on b v
+	on a machine list --json | jq -e '.room.copies == 2 and (.room.free - ([.machines[].pool.free] | add) / 2 | fabs) < 2'
+	on a machine list --copies 3 | grep "^Volumes with 3 copies have room for"
+	on a machine list --copies 4 --json | jq -e '.room.free == 0'
+}

@@ -34,7 +34,8 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	has_filling "$here"
 	cmp "$here" "$there"
 	not scribble "$here"
-	refused 'Run this on a or b' on w snapshot open v one
+	cmp "$here" "$(on w snapshot open v one)"
+	on w snapshot close v one
 	run -0 on b volume clone v@one copy --witness-on w --failover 10
 	[[ $output == *"on b: 20"*"a stands by" ]]
 	cmp "$here" "$(device_of b copy)"
@@ -137,7 +138,8 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	[[ $output == *"only 1 of 2 copies"* ]]
 	reconnect b
 	all_well a
-	refused 'Run this on a' on b snapshot open v one
+	run -1 on b snapshot open v one
+	[[ $output == *"needs three machines"*"Run this on a" ]]
 	on a snapshot create v two
 	run -0 on a node replace v 1 --on c
 	equal list "$(listed c)" "one:a,c two:a,c"

@@ -504,6 +504,45 @@ static void check_votes(void)
 	}
 }
 
+/* No more volumes find machines than the room promises. */
+static void check_room(void)
+{
+	struct placement p;
+	int copies = 1 + below(3);
+	uint64_t room;
+
+	random_machines();
+	p = (struct placement){ .wish.class = one_in(2) ? "hdd" : "" };
+	room = usable_room(&view, &p.wish, copies, false);
+	MUST(room <= usable_room(&view, &p.wish, copies, true));
+	for (;; room -= 10 * GIB) {
+		p = (struct placement){
+			.copies = copies, .copy_bytes = 10 * GIB, .wish.class = p.wish.class,
+		};
+		if (!place_volume(&view, &p))
+			return;
+		MUST(room >= 10 * GIB);
+	}
+}
+
+static void check_known_rooms(void)
+{
+	const struct wish wish = { 0 };
+
+	equal_machines(3);
+	MUST(usable_room(&view, &wish, 2, false) == 1500 * GIB);
+	MUST(!usable_room(&view, &wish, 4, false));
+	view.machines[2].pools->limit = 10 * GIB;
+	MUST(usable_room(&view, &wish, 2, false) == 1005 * GIB);
+	MUST(usable_room(&view, &wish, 3, false) == 10 * GIB);
+	view.machines[0].zone = "north";
+	view.machines[1].zone = "north";
+	MUST(usable_room(&view, &wish, 2, false) == 10 * GIB);
+	view.machines[2].pools->demand = 4 * GIB;
+	MUST(usable_room(&view, &wish, 2, false) == 6 * GIB);
+	MUST(usable_room(&view, &wish, 2, true) == 10 * GIB);
+}
+
 int main(int argc, char **argv)
 {
 	unsigned int last = argc > 1 ? (unsigned int)atoi(argv[1]) : SEEDS;
@@ -511,9 +550,11 @@ int main(int argc, char **argv)
 
 	check_votes();
 	check_zones();
+	check_known_rooms();
 	for (seed = argc > 1 ? last : 1; seed <= last; seed++) {
 		srandom(seed);
 		check_placement();
+		check_room();
 		for (i = 0; i < 5; i++) {
 			check_healing();
 			check_steps();

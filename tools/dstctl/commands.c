@@ -441,6 +441,7 @@ static const struct option_def events_options[] = {
 static const struct option_def volume_delete_options[] = {
 	{ .name = "on", .arg = "MACHINES", .help = "where to look, if this machine has no copy" },
 	{ .name = "force", .help = "also if it may run on a machine that can't be reached" },
+	{ .name = "snapshots", .help = "also delete its snapshots. THEIR DATA IS LOST" },
 	{ 0 },
 };
 
@@ -453,7 +454,7 @@ static const struct option_def volume_clone_options[] = {
 	{ .name = "shared", .help = "with --failover: each machine with a copy has the device" },
 	{ .name = "guest", .help = guest_help },
 	{ .name = "only-read",
-	  .help = "only for 'snapshot send': reserve no room for its temporary clone" },
+	  .help = "only for 'snapshot send' and 'open': reserve no room for a temporary clone" },
 	{ 0 },
 };
 
@@ -632,6 +633,8 @@ const struct command all_commands[] = {
 	  no_options, volume_release },
 	{ "volume", "writer", "VOL", 1, 1, "on the primary: a step of 'acquire' and 'release'",
 	  volume_writer_options, volume_writer },
+	{ "volume", "path", "VOL", 1, 1, "print the path that the device of a volume has",
+	  no_options, volume_path },
 	{ "volume", "services", "VOL [UNIT...]", 1, -1,
 	  "set or show the systemd units that run on the primary", volume_services_options,
 	  volume_services },

@@ -6,6 +6,8 @@ static const char meet_help[] = "add these machines, which share no volume with 
 const struct option_def machine_list_options[] = {
 	{ .name = "on", .arg = "MACHINES", .help = meet_help },
 	{ .name = "full", .help = "list each volume and each problem, also if there are many" },
+	{ .name = "copies", .arg = "NUMBER", .help = "show the room for volumes with so many" },
+	{ .name = "class", .arg = "NAME", .help = "show the room for volumes of this class" },
 	{ .name = "local", .help = "print only this machine's part, as JSON" },
 	{ 0 },
 };

@@ -37,6 +37,8 @@ static int run(struct context *ctx, int argc, char **argv)
 	}
 	if (status)
 		return status;
+	if (take_long_names(ctx))
+		return EXIT_USAGE;
 	take_device_path(ctx);
 	ctx->dst = dst_handle__new();
 	if (!ctx->dst)

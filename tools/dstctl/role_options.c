@@ -7,6 +7,8 @@
 const struct option_def volume_acquire_options[] = {
 	{ .name = "next",
 	  .help = "for a migration: the present writer goes on until the first write here" },
+	{ .name = "again", .help = "succeed if this machine is the writer, and has it open" },
+	{ .name = "read", .help = "only give this machine a device to read. The writer stays" },
 	{ .name = "force", .help = "also if it is in use elsewhere. THOSE WRITES FAIL THEN" },
 	{ 0 },
 };

@@ -139,6 +139,9 @@ int undo_creation(struct pooled *vol)
 	/* If a machine was lost meanwhile, keep all copies: a repeated command finds it by them. */
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		status |= m->away && *m->id;
+	for (m = cluster->all; !status && m < cluster_end(cluster); m++)
+		if (m != vol->primary && running_on(vol, m))
+			machine_run(cluster, m, WORDS("volume", "stop", vol->name));
 	if (!status && vol->primary && running_on(vol, vol->primary))
 		status = machine_run(cluster, vol->primary, WORDS("volume", "stop", vol->name));
 	for (m = cluster_end(cluster); !status && m-- > cluster->all;)

@@ -333,6 +333,17 @@ uint64_t disk_size_of(const struct pooled *vol, uint64_t size)
 			     json_number(vol->volume, "extent_size"));
 }
 
+/* Returns the option that gives a new copy the long name of its volume, or NULL. */
+const char *long_name_option(const struct pooled *vol)
+{
+	const char *name = given_long_name(vol->name);
+	size_t i;
+
+	for (i = 0; !name && i < vol->cluster.nr; i++)
+		name = long_name_of(copy_on(vol, &vol->cluster.all[i]));
+	return name ? textf("--tag=%s", long_name_tag(name)) : NULL;
+}
+
 /* Returns the command that makes and exports a copy. */
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines)
@@ -346,6 +357,7 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 
 	if (vol->class && *vol->class)
 		json_array_extend(words, WORDS(textf("--tag=" CLASS_TAG "=%s", vol->class)));
+	json_array_extend(words, WORDS(long_name_option(vol)));
 	return words;
 }
 

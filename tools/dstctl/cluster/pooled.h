@@ -6,6 +6,7 @@
 #define DSTCTL_CLUSTER_POOLED_H
 
 #include "cluster/catch_up.h"
+#include "cluster/long_names.h"
 
 /* This tag is "yes" in a copy that must not stand by until its machine has the services. */
 #define UNIQUE_NAME	"unique_name"
@@ -66,6 +67,7 @@ int check_new_copy(const struct pooled *vol, const struct machine *machine, uint
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines);
+const char *long_name_option(const struct pooled *vol);
 int await_given_up(struct pooled *vol);
 int await_tags(struct pooled *vol);
 int tag_copies(struct pooled *vol, const char *tag);

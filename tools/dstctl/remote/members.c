@@ -120,7 +120,7 @@ const json_t *latest_superblock(struct cluster *cluster, const char *uuid)
  * @keys:	of those that belong to the volume: see hints.c
  * @guesses:	of those that may have a node for which there is no hint
  * @lacks_hint:	there is such a node
- * @writers:	the host names of those that may have a guest's disk open
+ * @writers:	the host names or addresses of those that may have a guest's disk open
  */
 struct search {
 	json_t *keys;
@@ -189,6 +189,18 @@ static void add_writers(const json_t *volume, struct search *search)
 		json_array_extend(search->writers, WORDS(json_text(volume, "next_writer")));
 }
 
+/* So may a machine that only reads it. Like each standby, that one reads all copies. */
+static void add_readers(const json_t *copy, struct search *search)
+{
+	const json_t *export = json_object_get(copy, "export"), *session;
+	size_t i;
+
+	json_array_foreach(json_object_get(export, "sessions"), i, session)
+		if (json_is(session, "role", "reader") &&
+		    is_ip_address(host_of(json_text(session, "peer"))))
+			json_array_append(search->writers, json_object_get(session, "peer"));
+}
+
 /* Returns true if the machine knows anything of the volume. */
 static bool add_view(struct cluster *cluster, const struct machine *machine, struct search *search)
 {
@@ -202,6 +214,8 @@ static bool add_view(struct cluster *cluster, const struct machine *machine, str
 		add_nodes(cluster, uuid, volume, search);
 	if (is_primary_status(volume))
 		add_writers(volume, search);
+	if (json_flag(volume, "guest"))
+		add_readers(machine_copy(machine, uuid), search);
 	json_array_foreach(copies_on(machine), i, lv)
 		if (json_is(lv, "owner", HOST_OWNER))
 			add_copy(cluster, lv, search);

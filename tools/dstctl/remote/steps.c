@@ -73,6 +73,7 @@ static const struct step steps[] = {
 	{ "volume save", SAVES, 1, "" },
 	{ "volume demote", RUNS, 0, "to" },
 	{ "volume writer", RUNS, 0, "as ticket host" },
+	{ "volume release", RUNS, 0, "" },
 	{ "volume stop", RUNS, 0, "" },
 	{ "volume set", RUNS, 0,
 	  "local guest failover param unset-param io-timeout grace no-wait data-digest scan-contents checksums resync-limit dirty-limit resync accept-data-loss dry-run wait",

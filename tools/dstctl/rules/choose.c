@@ -261,6 +261,54 @@ static int count_places(const struct cluster_view *view, const struct wish *wish
 	return places;
 }
 
+static uint32_t most_in_zone(const struct cluster_view *view, const struct wish *wish, int copies)
+{
+	int most = 1;
+
+	while (most < copies && count_places(view, wish, most) < copies)
+		most++;
+	return (uint32_t)most;
+}
+
+/* Returns true if volumes of @bytes in all find a place for each of their copies in @rooms. */
+static bool has_room(const struct cluster_view *view, const uint64_t *rooms, uint32_t most,
+		     int copies, uint64_t bytes)
+{
+	uint64_t sum = 0, in_zone;
+	int i, k;
+
+	for (i = 0; i < view->nr; i++) {
+		for (k = 0; !share_zone(view, i, k); k++)
+			;
+		if (k < i)
+			continue;
+		for (in_zone = 0; k < view->nr; k++)
+			in_zone += !share_zone(view, i, k) ? 0 : rooms[k] < bytes ? rooms[k] : bytes;
+		sum += in_zone / most < bytes ? in_zone : bytes * most;
+	}
+	return sum / (uint64_t)copies >= bytes;
+}
+
+/* Returns the sum of the sizes of many new volumes that fit now, or that would fit @if_empty. */
+uint64_t usable_room(const struct cluster_view *view, const struct wish *wish, int copies,
+		     bool if_empty)
+{
+	uint64_t rooms[MAX_MACHINES] = { 0 }, room = 0, bit;
+	uint32_t most = most_in_zone(view, wish, copies);
+	const struct machine_view *m;
+	const struct pool_view *pool;
+	int i;
+
+	for (i = 0, m = view->machines; i < view->nr; i++, m++)
+		for (pool = m->pools; pool < m->pools + m->nr_pools; pool++)
+			if (suits(pool, wish) && !lack_for_any(view, i))
+				rooms[i] += if_empty ? pool->limit : room_in(pool);
+	for (bit = 1ULL << 62; bit; bit >>= 1)
+		if (has_room(view, rooms, most, copies, room | bit))
+			room |= bit;
+	return room;
+}
+
 /* The first copy of a clone needs the snapshot. */
 static int choose_first(const struct cluster_view *view, const struct wish *wish)
 {
@@ -294,10 +342,7 @@ bool place_volume(struct cluster_view *view, struct placement *p)
 	struct wish *wish = &p->wish;
 	int machine;
 
-	wish->most_in_zone = 1;
-	while ((int)wish->most_in_zone < p->copies &&
-	       count_places(view, wish, (int)wish->most_in_zone) < p->copies)
-		wish->most_in_zone++;
+	wish->most_in_zone = most_in_zone(view, wish, p->copies);
 	for (p->nr = 0; p->nr < p->copies + p->witnesses; p->nr++) {
 		wish->witness = p->nr >= p->copies;
 		wish->bytes = wish->witness ? p->witness_bytes : p->copy_bytes;

@@ -181,6 +181,8 @@ int choose_machine(const struct cluster_view *view, const struct wish *wish);
 void give_node(struct cluster_view *view, struct wish *wish, int machine);
 int count_hosts(const struct cluster_view *view);
 int witnesses_for(int holders, int may_fail);
+uint64_t usable_room(const struct cluster_view *view, const struct wish *wish, int copies,
+		     bool if_empty);
 bool place_volume(struct cluster_view *view, struct placement *placement);
 
 enum node_role { ROLE_COPY, ROLE_WITNESS, ROLE_ASYNC, ROLE_WHOLE_DISK };

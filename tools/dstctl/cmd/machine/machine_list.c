@@ -209,11 +209,14 @@ static void add_volumes(struct cluster *cluster, json_t *by_uuid, const struct m
 	json_t *copies = from_all_pools(m->result, "copies"), *item, *entry;
 	size_t i;
 
-	json_array_foreach(copies, i, item)
-		if (json_is(item, "owner", HOST_OWNER))
-			add_holder(volume_entry(by_uuid, json_text(item, "volume"),
-						json_text(item, "uuid")),
-				   !json_is(item, "role", "data"), m);
+	json_array_foreach(copies, i, item) {
+		if (!json_is(item, "owner", HOST_OWNER))
+			continue;
+		entry = volume_entry(by_uuid, json_text(item, "volume"), json_text(item, "uuid"));
+		add_holder(entry, !json_is(item, "role", "data"), m);
+		if (long_name_of(item))
+			json_object_set_new(entry, "long_name", json_string(long_name_of(item)));
+	}
 	json_array_foreach(json_object_get(m->result, "volumes"), i, item) {
 		if (json_is(item, "state", "stopped") || !is_primary_status(item))
 			continue;
@@ -398,13 +401,17 @@ static size_t print_problems(const json_t *machine, json_t *counts)
 }
 
 static void print_list_text(const json_t *machines, const json_t *volumes, const json_t *settings,
-			    bool full)
+			    const json_t *room, bool full)
 {
 	json_t *counts = full || json_array_size(volumes) < 2 ? NULL : kept(json_object());
 	const json_t *machine;
 	size_t hidden = 0, i;
 
 	print_machines(machines);
+	if (room)
+		printf("Volumes with %ju copies have room for %s of %s\n",
+		       (uintmax_t)json_number(room, "copies"), sized(json_number(room, "free")),
+		       sized(json_number(room, "size")));
 	print_settings(machines, settings);
 	if (!full && json_array_size(volumes) > MANY_VOLUMES)
 		print_volume_summary(volumes);
@@ -416,17 +423,40 @@ static void print_list_text(const json_t *machines, const json_t *volumes, const
 		printf("\n%zu more problems of these kinds. --full lists all\n", hidden);
 }
 
-static int report(const struct context *ctx, json_t *machines, json_t *volumes, const json_t *entry)
+/* Returns the room for volumes like those of "volume create" with --copies and --class, or NULL. */
+static json_t *room_json(const struct context *ctx, struct cluster *cluster)
+{
+	static struct cluster_view view;
+	struct wish wish = { 0 };
+	uint64_t copies;
+	int i;
+
+	view_machines(&view, cluster, all_settings(cluster));
+	for (i = 0; i < view.nr; i++)
+		view_pools(&view.machines[i], &cluster->all[i]);
+	copies = count_hosts(&view) > 1 ? 2 : 1;
+	if (!option_number(ctx, "copies", 1, MAX_COPIES, &copies) ||
+	    !option_class(ctx, &wish.class))
+		return NULL;
+	return kept(json_pack("{s:o, s:o, s:o}", "copies", number_json(copies), "size",
+			      number_json(usable_room(&view, &wish, (int)copies, true)), "free",
+			      number_json(usable_room(&view, &wish, (int)copies, false))));
+}
+
+static int report(const struct context *ctx, json_t *machines, json_t *volumes, json_t *room,
+		  const json_t *entry)
 {
 	uint64_t after = json_number(entry, "heal_after") ?: HEAL_AFTER;
 	json_t *settings = kept(json_pack("{s:b, s:o}", "heal", !is_off(entry, "heal"),
 					  "heal_after", number_json(after)));
 
 	if (ctx->json)
-		print_json(json_pack("{s:O, s:O, s:O}", "machines", machines, "volumes", volumes,
-				     "settings", settings));
+		print_json(json_pack("{s:O, s:O, s:O, s:O}", "machines", machines, "volumes",
+				     volumes, "settings", settings, "room", room));
 	else
-		print_list_text(machines, volumes, settings, option(ctx, "full"));
+		print_list_text(machines, volumes, settings,
+				option(ctx, "copies") || option(ctx, "class") ? room : NULL,
+				option(ctx, "full"));
 	if (json_find(machines, "health", "down") || json_find(volumes, "health", "down"))
 		return EXIT_DOWN;
 	return json_find(machines, "health", "degraded") ||
@@ -437,7 +467,7 @@ static int report(const struct context *ctx, json_t *machines, json_t *volumes, 
 int machine_list(struct context *ctx)
 {
 	json_t *machines = kept(json_array()), *by_uuid = kept(json_object());
-	json_t *notes, *volumes, *volume;
+	json_t *notes, *volumes, *volume, *room;
 	static struct cluster cluster;
 	struct machine *m;
 	size_t i;
@@ -450,6 +480,9 @@ int machine_list(struct context *ctx)
 	share_settings(&cluster);
 	notes = cluster_notes(&cluster);
 	ask_for_statuses(&cluster);
+	room = room_json(ctx, &cluster);
+	if (!room)
+		return EXIT_USAGE;
 	for (m = cluster.all; m < cluster_end(&cluster); m++) {
 		add_volumes(&cluster, by_uuid, m);
 		json_array_append_new(machines, machine_json(&cluster, m, notes));
@@ -459,5 +492,5 @@ int machine_list(struct context *ctx)
 		assess_unseen(&cluster, volume);
 	if (!json_array_size(machines))
 		return refuse_with(ENOENT, "this machine knows no pool. Name a machine with --on");
-	return report(ctx, machines, volumes, setting(&cluster, "cluster"));
+	return report(ctx, machines, volumes, room, setting(&cluster, "cluster"));
 }

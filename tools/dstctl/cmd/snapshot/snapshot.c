@@ -41,13 +41,34 @@ static int report(const struct context *ctx, const json_t *snapshot, const char 
 	return 0;
 }
 
+/* Deletes snapshots of a @volume that @from has open. If one is in use anywhere, it stays whole. */
+int delete_snapshots(struct cluster *from, const char *volume, const json_t *snapshots)
+{
+	const json_t *one;
+	struct machine *m;
+	size_t i;
+
+	json_array_foreach(snapshots, i, one) {
+		if (check_owner(one) || check_no_rollback(from, volume, one) ||
+		    delete_open_clone(find_open_clone(from, one)))
+			return EXIT_REFUSED;
+		for (m = from->all; m < cluster_end(from); m++)
+			if (check_not_cloning(snapshot_on(m, one)))
+				return EXIT_REFUSED;
+		for (m = from->all; m < cluster_end(from); m++)
+			if (json_flag(snapshot_on(m, one), "open"))
+				machine_ask(m, WORDS("copy", "close", json_text(one, "name")));
+		if (cluster_wait(from))
+			return EXIT_REFUSED;
+	}
+	return remove_snapshots(from, snapshots);
+}
+
 /* Also removes the incomplete snapshots with that name. */
 int snapshot_delete(struct context *ctx)
 {
 	const json_t *snapshot;
-	struct machine *m;
 	json_t *all, *one;
-	size_t i;
 
 	if (reach(ctx))
 		return EXIT_REFUSED;
@@ -59,18 +80,7 @@ int snapshot_delete(struct context *ctx)
 	if (!snapshot)
 		return EXIT_REFUSED;
 	json_array_extend(all, one);
-	json_array_foreach(all, i, one)
-		if (check_owner(one) || check_no_rollback(&cluster, ctx->args[0], one))
-			return EXIT_REFUSED;
-	/* If it is in use anywhere, it keeps all its copies. */
-	for (m = cluster.all; m < cluster_end(&cluster); m++)
-		if (check_not_cloning(snapshot_on(m, snapshot)))
-			return EXIT_REFUSED;
-	for (m = cluster.all; m < cluster_end(&cluster); m++)
-		if (json_flag(snapshot_on(m, snapshot), "open"))
-			machine_ask(m, WORDS("copy", "close", json_text(snapshot, "name")));
-	return cluster_wait(&cluster) || remove_snapshots(&cluster, all) ||
-	       report(ctx, snapshot, "deleted");
+	return delete_snapshots(&cluster, ctx->args[0], all) || report(ctx, snapshot, "deleted");
 }
 
 int snapshot_rename(struct context *ctx)
@@ -90,16 +100,8 @@ int snapshot_rename(struct context *ctx)
 	return change_snapshot(&cluster, note) || report(ctx, snapshot, "renamed");
 }
 
-static int run_here(const struct context *ctx, const char *verb)
+static int run_here(const struct context *ctx, const char *verb, const json_t *snapshot)
 {
-	const json_t *snapshot = reach_one(ctx);
-
-	if (!snapshot)
-		return EXIT_REFUSED;
-	if (!ready_on(cluster.all, snapshot))
-		return refuse_with(EREMOTE, "this machine does not have %s@%s. Run this on %s",
-				   ctx->args[0], ctx->args[1],
-				   join(holders_of(&cluster, snapshot), " or "));
 	if (machine_run(&cluster, cluster.all, WORDS("copy", verb, json_text(snapshot, "name"))))
 		return EXIT_REFUSED;
 	return ctx->json ? print_json(json_incref(cluster.all->result)) : 0;
@@ -107,16 +109,26 @@ static int run_here(const struct context *ctx, const char *verb)
 
 int snapshot_open(struct context *ctx)
 {
-	int status = run_here(ctx, "open");
+	const json_t *snapshot = reach_one(ctx);
 
-	if (!status && !ctx->json)
-		puts(json_text(cluster.all->result, "device"));
-	return status;
+	if (!snapshot)
+		return EXIT_REFUSED;
+	if (!ready_on(cluster.all, snapshot))
+		return open_remote_snapshot(ctx, &cluster, snapshot);
+	return run_here(ctx, "open", snapshot) ||
+	       (!ctx->json && puts(json_text(cluster.all->result, "device")) < 0);
 }
 
 int snapshot_close(struct context *ctx)
 {
-	return run_here(ctx, "close");
+	const json_t *snapshot = reach_one(ctx);
+
+	if (!snapshot)
+		return EXIT_REFUSED;
+	if (ready_on(cluster.all, snapshot))
+		return run_here(ctx, "close", snapshot);
+	return delete_open_clone(find_open_clone(&cluster, snapshot)) ||
+	       (ctx->json && print_json(json_pack("{s:s}", "closed", json_text(snapshot, "name"))));
 }
 
 /* @old may be NULL. */

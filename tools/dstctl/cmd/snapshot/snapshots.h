@@ -55,6 +55,15 @@ int choose_holders(struct snapshot_job *t);
 int plan_snapshot(struct snapshot_job *t);
 int take_snapshot(struct snapshot_job *t);
 
+/* snapshot.c */
+int delete_snapshots(struct cluster *from, const char *volume, const json_t *snapshots);
+
+/* remote_open.c */
+const json_t *find_open_clone(struct cluster *cluster, const json_t *snapshot);
+int delete_open_clone(const json_t *copy);
+int open_remote_snapshot(const struct context *ctx, struct cluster *cluster,
+			 const json_t *snapshot);
+
 /* schedule.c */
 void run_schedules(const struct context *ctx);
 

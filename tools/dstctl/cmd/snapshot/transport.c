@@ -60,7 +60,7 @@ const char *temporary_name(const char *volume, const char *kind, const char *uni
 		     crc32c(0, unique, strlen(unique)));
 }
 
-/* Runs another command of dstctl, which prints nothing but its errors. No cluster may be open. */
+/* Runs another command of dstctl, and prints only its errors. It must need no lock of this one. */
 int run_dstctl(json_t *words)
 {
 	json_t *command = WORDS("/proc/self/exe");

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl volume acquire, volume release, volume set --guest
+ * dstctl volume acquire, volume release, volume path, volume set --guest
  *
  * The module keeps a displaced machine from writing, whatever these commands do. They only keep a
  * guest that runs from being displaced by mistake.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -80,7 +84,6 @@ static int await_primary(struct pooled *vol, const struct context *ctx)
 	int64_t begin = now_ms(), ms;
 	const struct machine *m;
 
-	vol->cluster.absent = ABSENT_ANY;
 	for (;; sleep(1)) {
 		if (pooled_open(vol, ctx, NULL))
 			return EXIT_REFUSED;
@@ -136,13 +139,15 @@ static int prepare_in_pools(struct acquisition *a)
 {
 	struct pooled *vol = &a->vol;
 
+	vol->cluster.absent = ABSENT_ANY;
 	if (await_primary(vol, a->ctx) || check_is_guest(vol->volume))
 		return EXIT_REFUSED;
 	if (is_async_on(vol, vol->cluster.all))
 		return refuse("this machine is the second site of volume %s. %s", vol->name,
 			      "Start its guest at the first site");
 	return (!running_on(vol, vol->cluster.all) && attach_here(vol)) ||
-	       add_forward_export(vol->ctx, vol->key) || await_device(a->ctx, 0);
+	       (!option(a->ctx, "read") && add_forward_export(vol->ctx, vol->key)) ||
+	       await_device(a->ctx, 0);
 }
 
 /* Only the primary is sure to have the latest record. */
@@ -154,7 +159,7 @@ static int prepare_alone(struct acquisition *a)
 		return refused(ctx);
 	if (check_is_guest(guest_status(ctx)))
 		return EXIT_REFUSED;
-	if (dst_volume__promote(ctx->dst, ctx->args[0]))
+	if (!option(ctx, "read") && dst_volume__promote(ctx->dst, ctx->args[0]))
 		return refused(ctx);
 	a->vol.volume = guest_status(ctx);
 	return await_device(ctx, 0);
@@ -187,6 +192,23 @@ static bool is_writer_unknown(struct acquisition *a)
 	return a->vol.primary && json_number(a->vol.volume, "writer_ticket") && (!m || m->away);
 }
 
+/* Its writes would fail anyway. But with this flag, mount(8) and others do not try any. */
+static int set_read_only(const struct context *ctx, int on)
+{
+	const char *path = volume_device(guest_status(ctx));
+	char now[4];
+	int fd, err;
+
+	device_attribute(path, "ro", now, sizeof(now));
+	if ((*now == '1') == on)
+		return 0;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	err = fd < 0 || ioctl(fd, BLKROSET, &on) ? errno : 0;
+	if (fd >= 0)
+		close(fd);
+	return err ? refuse("can't change the read-only flag of %s: %s", path, strerror(err)) : 0;
+}
+
 static int take_role(struct acquisition *a)
 {
 	const char *writer = user_of(a, "writer_ticket", "writer");
@@ -199,7 +221,7 @@ static int take_role(struct acquisition *a)
 		return refuse_with(EBUSY, "volume %s is in use on %s. %s. %s", ctx->args[0],
 				   writer ?: next, "End its guest there, and release it",
 				   "With --force, the writes of that guest fail");
-	if (set_ticket(ctx, a->ticket))
+	if (set_read_only(ctx, false) || set_ticket(ctx, a->ticket))
 		return EXIT_REFUSED;
 	/* A guest has migrated to the next writer, and has not written there yet. */
 	if (follows && next && !writer && old &&
@@ -252,16 +274,20 @@ int volume_acquire(struct context *ctx)
 {
 	static struct acquisition a;
 	const json_t *before = guest_status(ctx);
+	bool is_named;
 	int status;
 
-	if (option(ctx, "next") && option(ctx, "force"))
-		return usage_error(ctx, "--next and --force can't be combined");
+	if (!!option(ctx, "next") + !!option(ctx, "force") + !!option(ctx, "read") > 1)
+		return usage_error(ctx, "give only one of --next, --force and --read");
 	a.ctx = ctx;
 	a.ticket = new_ticket();
 	status = goes_to_pools(ctx) ? prepare_in_pools(&a) : prepare_alone(&a);
+	is_named = names_ticket(a.vol.volume, json_number(before, "ticket"));
+	if (!status && option(ctx, "read"))
+		return (!is_named && set_read_only(ctx, true)) || report_writers(ctx);
 	/* A manager may ask again for the disk of a guest that runs here. */
-	if (!status && option(ctx, "next") && json_number(before, "open") &&
-	    names_ticket(a.vol.volume, json_number(before, "ticket")))
+	if (!status && (option(ctx, "next") || option(ctx, "again")) && is_named &&
+	    json_number(before, "open"))
 		return report_writers(ctx);
 	if (!status && !take_role(&a))
 		return report_writers(ctx);
@@ -283,7 +309,8 @@ static void strike_ticket(const struct context *ctx, const json_t *volume)
 		return;
 	mute_errors(true);
 	if (is_primary_status(volume) ||
-	    (goes_to_pools(ctx) && !pooled_open(&vol, ctx, NULL) && vol.primary))
+	    (!getenv(STEP_VARIABLE) && goes_to_pools(ctx) && !pooled_open(&vol, ctx, NULL) &&
+	     vol.primary))
 		name_writer(ctx, &vol, DST_NAMING_NOBODY, ticket);
 	mute_errors(false);
 }
@@ -301,6 +328,38 @@ int volume_release(struct context *ctx)
 	if (leave(ctx, volume))
 		return EXIT_REFUSED;
 	return ctx->json ? print_json(json_pack("{s:s}", "released", ctx->args[0])) : 0;
+}
+
+/*
+ * A manager may leave a guest's disk acquired on a machine without a copy. That would be in the way
+ * of a rename or a delete. @vol is open, and is read again.
+ */
+int detach_idle_hosts(struct pooled *vol)
+{
+	const json_t *volume;
+	struct machine *m;
+	bool any = false;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		volume = running_on(vol, m);
+		if (!json_flag(volume, "guest") || json_number(volume, "open") ||
+		    json_is(copy_on(vol, m), "role", "data"))
+			continue;
+		if (machine_run(&vol->cluster, m, WORDS("volume", "release", vol->name)))
+			return EXIT_REFUSED;
+		any = true;
+	}
+	return any && await_primary(vol, vol->ctx);
+}
+
+/* The volume need not exist, so a manager can write the path into the definition of a guest. */
+int volume_path(struct context *ctx)
+{
+	const char *device = textf(LINK_FOLDER "%s", ctx->args[0]);
+
+	if (check_volume_name(ctx->args[0]))
+		return EXIT_REFUSED;
+	return ctx->json ? print_json(json_pack("{s:s}", "device", device)) : puts(device) < 0;
 }
 
 /* ---- set --guest ---- */

@@ -9,6 +9,8 @@
 
 int volume_acquire(struct context *ctx);
 int volume_release(struct context *ctx);
+int detach_idle_hosts(struct pooled *vol);
+int volume_path(struct context *ctx);
 int volume_set_guest(const struct context *ctx);
 
 #endif /* DSTCTL_GUEST_H */

@@ -11,6 +11,7 @@
 
 /**
  * struct cloning - a clone to make
+ * @ctx:	the command line
  * @vol:	what exists of it
  * @snapshot:	its source
  * @names:	its machines, first those with data
@@ -21,6 +22,7 @@
  * @nodes:	the numbers of the nodes that these LVs are from
  */
 struct cloning {
+	const struct context *ctx;
 	struct pooled vol;
 	const json_t *snapshot;
 	json_t *names;
@@ -61,8 +63,9 @@ static const char *request_of(const struct cloning *c)
 }
 
 /*
- * Returns the machines for as many copies as the snapshot has @holders. A copy on another machine
- * must be filled over the network, so it goes there only if that pool is much emptier.
+ * Returns the machines for as many copies as the snapshot has @holders. A guest's disk also gets
+ * those of absent holders, because no person sees a warning. A copy on another machine must be
+ * filled over the network, so it goes there only if that pool is much emptier.
  */
 static json_t *spread_copies(struct cloning *c, const char *name, json_t *holders,
 			     const json_t *witnesses)
@@ -75,11 +78,13 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 	json_t *names;
 	size_t i;
 
-	if (has_parts(c->snapshot) || json_array_size(holders) < 2 ||
+	p.copies = (int)json_array_size(holders);
+	if (option(c->ctx, "guest") && !option(c->ctx, "only-read"))
+		p.copies = MAX(p.copies, (int)lvm_number(c->snapshot, "copies"));
+	if (has_parts(c->snapshot) || p.copies < 2 || option(c->ctx, "only-read") ||
 	    json_array_size(known_pools(&c->vol.cluster)) <= json_array_size(holders) ||
 	    survey_take(&s, NULL))
 		return holders;
-	p.copies = (int)json_array_size(holders);
 	p.copy_bytes = json_number(c->snapshot, "size");
 	p.wish.class = class_of(c->snapshot);
 	for (i = 0; word_at(holders, i); i++) {
@@ -108,13 +113,14 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 	return i == json_array_size(names) && !earlier ? holders : names;
 }
 
-/* Adds the witness that the failover of a clone with the copies c->names needs, if it can. */
+/* Adds a witness that the failover of a clone on the machines c->names needs, if it can. */
 static void choose_witness(struct cloning *c, const char *name, json_t *witnesses)
 {
 	static struct wish wish = { .witness = true };
 	static struct survey s;
-	const json_t *earlier;
 	const struct machine *m;
+	const json_t *earlier;
+	json_t *new;
 	int chosen;
 	size_t i;
 
@@ -129,11 +135,11 @@ static void choose_witness(struct cloning *c, const char *name, json_t *witnesse
 	}
 	earlier = earlier_machines(&s, name);
 	chosen = choose_machine(&s.view, &wish);
-	if (earlier || chosen != NO_INDEX)
-		json_array_extend(witnesses, WORDS(earlier ? word_at(earlier, i) :
-							     s.cluster.all[chosen].name));
+	new = WORDS(earlier ? word_at(earlier, i) :
+		    chosen != NO_INDEX ? s.cluster.all[chosen].name : NULL);
 	survey_end(&s);
-	json_array_extend(c->names, witnesses);
+	json_array_extend(witnesses, new);
+	json_array_extend(c->names, new);
 }
 
 static int reach_others(struct cluster *cluster, const char *volume, const json_t *names)
@@ -173,8 +179,11 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 			warn("warning: can't use %s, so the clone has no copy there",
 			     join(absent_holders(cluster, c->snapshot), ", "));
 	}
-	if (option(ctx, "guest") && json_array_size(c->names) == 2 && !json_array_size(witnesses)) {
-		choose_witness(c, ctx->args[1], witnesses);
+	if (option(ctx, "guest") && !json_array_size(witnesses)) {
+		if (json_array_size(c->names) == 1 && option(ctx, "only-read"))
+			choose_witness(c, ctx->args[1], witnesses);
+		if (json_array_size(c->names) == 2)
+			choose_witness(c, ctx->args[1], witnesses);
 		if (reach_others(cluster, word_at(source, 0), c->names))
 			return EXIT_REFUSED;
 	}
@@ -186,7 +195,10 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 		return refuse("%s does not have the snapshot. Begin --on with %s",
 			      word_at(c->names, 0), join(holders, " or "));
 	if (option(ctx, "failover") && c->nr < 3)
-		return refuse("--failover needs three machines. Add --on or --witness-on");
+		return refuse("%s needs three machines, and the clone has only %s. %s",
+			      option(ctx, "guest") ? "a guest's disk" : "--failover",
+			      join(c->names, " and "),
+			      "See 'dstctl machine list', or add --on or --witness-on");
 	return 0;
 }
 
@@ -294,6 +306,7 @@ static int make_copies(struct cloning *c, bool here)
 						 c->sources[i] ? shared_word(c) : NULL));
 		if (c->sources[i] && option(vol->ctx, "guest"))
 			json_array_extend(command, WORDS("--guest"));
+		json_array_extend(command, WORDS(c->sources[i] ? long_name_option(vol) : NULL));
 		json_array_extend(command, c->options[i]);
 		machine_ask(machine_at(c, i), command);
 	}
@@ -417,10 +430,13 @@ int volume_clone(struct context *ctx)
 	if (option(ctx, "shared") && option(ctx, "guest"))
 		return usage_error(ctx, "--guest can't be combined with --shared");
 	/* A write to such a clone could fill the pool. */
-	if (option(ctx, "only-read") && !strstr(ctx->args[1], ".send-"))
-		return usage_error(ctx, "only 'snapshot send' may use --only-read. Leave it out");
+	if (option(ctx, "only-read") && !strstr(ctx->args[1], ".send-") &&
+	    !strstr(ctx->args[1], ".open-"))
+		return usage_error(ctx,
+				   "only 'snapshot send' and 'open' may use --only-read. Leave it out");
 	if (option(ctx, "shared") && !option(ctx, "failover"))
 		return usage_error(ctx, "--shared needs --failover SECONDS");
+	c.ctx = ctx;
 	if (check_volume_name(ctx->args[1]) || choose_machines(&c, ctx, source) ||
 	    choose_sources(&c))
 		return EXIT_REFUSED;
@@ -437,6 +453,7 @@ int volume_clone(struct context *ctx)
 	if (make_copies(&c, true) || make_copies(&c, false) || (!vol->primary && start(&c)) ||
 	    add_nodes(&c) || restore_copies(&c))
 		return fresh ? undo_creation(vol) : EXIT_REFUSED;
-	return add_failover(&c, standbys) || make_ready(vol) ||
-	       report_created(vol, standbys, false);
+	if (add_failover(&c, standbys) || make_ready(vol))
+		return fresh && option(ctx, "guest") ? undo_creation(vol) : EXIT_REFUSED;
+	return report_created(vol, standbys, false);
 }

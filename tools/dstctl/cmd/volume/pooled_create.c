@@ -403,6 +403,8 @@ int pooled_create(struct context *ctx)
 	if (make_copies(&c, true) || make_copies(&c, false) ||
 	    cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)))
 		return c.begun ? EXIT_REFUSED : undo_creation(vol);
-	return make_ready(vol) || attach_standbys(&c, standbys) ||
-	       take_first_snapshots(&c) || report_created(vol, standbys, true);
+	/* Nobody has written to a new guest's disk: "volume acquire" waits for the lock. */
+	if (make_ready(vol) || attach_standbys(&c, standbys) || take_first_snapshots(&c))
+		return c.begun || !option(ctx, "guest") ? EXIT_REFUSED : undo_creation(vol);
+	return report_created(vol, standbys, true);
 }

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "cmd/snapshot/snapshots.h"
+#include "cmd/volume/guest.h"
 #include "show/votes.h"
 
 static int check_unused(struct pooled *vol)
@@ -36,6 +37,14 @@ static bool has_copy_in(struct pooled *vol, const char *state)
 	return false;
 }
 
+/* Only the writer and the next writer can run the guest of a guest's disk. */
+static bool may_use(struct pooled *vol, const struct machine *machine)
+{
+	return !json_flag(vol->volume, "guest") || health_of(vol->volume) == DOWN ||
+	       cluster_locate(&vol->cluster, json_text(vol->volume, "writer")) == machine ||
+	       cluster_locate(&vol->cluster, json_text(vol->volume, "next_writer")) == machine;
+}
+
 /*
  * Refuses if the volume may be in use on a machine that is away. That machine may be the primary,
  * if this one is cut off. It may also be a standby that has a shared volume open.
@@ -49,7 +58,7 @@ static int check_not_elsewhere(struct pooled *vol)
 	    option(vol->ctx, "force") || (!has_copy_in(vol, "ready") && !has_copy_in(vol, "new")))
 		return 0;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (m->away)
+		if (m->away && may_use(vol, m))
 			return refuse_with(EHOSTUNREACH, "%s. Volume %s may run there. %s",
 					   why_unusable(m), vol->name,
 					   "--force DESTROYS the other copies anyway");
@@ -246,6 +255,19 @@ static int check_is_meant(struct pooled *vol)
 			   "To delete the one on", holder->name, holder->name);
 }
 
+/* They go first, because a repeated command finds them only through their volume. */
+static int delete_own_snapshots(struct pooled *vol)
+{
+	json_t *all = all_snapshots(&vol->cluster), *own = kept(json_array()), *snapshot;
+	size_t i;
+
+	json_array_foreach(all, i, snapshot)
+		if (json_is(snapshot, "uuid", vol->uuid) && !is_base(snapshot))
+			json_array_append(own, snapshot);
+	return json_array_size(own) && (delete_snapshots(&vol->cluster, vol->name, own) ||
+					pooled_open(vol, vol->ctx, NULL) || check_unused(vol));
+}
+
 int volume_delete(struct context *ctx)
 {
 	json_t *gone = kept(json_array()), *note;
@@ -253,6 +275,7 @@ int volume_delete(struct context *ctx)
 	struct machine *m;
 	size_t i;
 
+	vol.cluster.snapshots = option(ctx, "snapshots");
 	if (reach_departures(&vol, ctx->args[0]) ||
 	    pooled_open_settled(&vol, ctx, machines_in(ctx, "on")))
 		return EXIT_REFUSED;
@@ -265,6 +288,7 @@ int volume_delete(struct context *ctx)
 		return has_copy_in(&vol, "deleting") ? unmark(&vol) : EXIT_REFUSED;
 	note = note_new(&vol.cluster, NOTE_DELETE_VOLUME, vol.name, vol.uuid);
 	if (check_copy_not_stale(&vol) || check_not_elsewhere(&vol) ||
+	    (option(ctx, "snapshots") && delete_own_snapshots(&vol)) || detach_idle_hosts(&vol) ||
 	    keep_auto_snapshots(&vol) || close_auto_snapshots(&vol) ||
 	    tag_copies(&vol, "state=deleting") || stop(&vol) || note_absent(&vol, note))
 		return EXIT_REFUSED;

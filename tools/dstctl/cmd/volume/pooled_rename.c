@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/pooled.h"
+#include "cmd/volume/guest.h"
 
 static int check_machine(struct pooled *vol, struct machine *machine, const char *name)
 {
@@ -65,6 +65,24 @@ static bool may_know_name(const struct pooled *vol, const struct machine *machin
 	       json_find(json_object_get(machine->view, "snapshots"), "uuid", vol->uuid);
 }
 
+static int tag_long_name(struct pooled *vol, const char *name)
+{
+	const json_t *copy;
+	struct machine *m;
+
+	if (!given_long_name(name) || option(vol->ctx, "dry-run"))
+		return 0;
+	if (cluster_look(&vol->cluster, name))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		copy = json_find(json_object_get(m->view, "copies"), "former_name", vol->name);
+		if (copy)
+			machine_ask(m, WORDS("copy", "set", json_text(copy, "name"), "--tag",
+					     long_name_tag(given_long_name(name))));
+	}
+	return cluster_wait(&vol->cluster);
+}
+
 static int report(const struct context *ctx, const char *name)
 {
 	if (ctx->json)
@@ -101,8 +119,9 @@ int pooled_rename(const struct context *ctx)
 	if (check_volume_name(name) || pooled_open_settled(&vol, ctx, NULL))
 		return EXIT_REFUSED;
 	if (was_renamed(&vol, name))
-		return report(ctx, name);
-	if (check_runs(&vol) || check_no_other_standby(&vol) || reach_former_machines(&vol) ||
+		return tag_long_name(&vol, name) || report(ctx, name);
+	if (check_runs(&vol) || (!option(ctx, "dry-run") && detach_idle_hosts(&vol)) ||
+	    check_no_other_standby(&vol) || reach_former_machines(&vol) ||
 	    check_name_is_free(&vol, name))
 		return EXIT_REFUSED;
 	note = note_new(cluster, NOTE_RENAME_VOLUME, name, vol.uuid);
@@ -123,5 +142,5 @@ int pooled_rename(const struct context *ctx)
 		return refuse("the rename of volume %s is not complete. Repeat the command",
 			      vol.name);
 	warn_of_pending(cluster, note);
-	return report(ctx, name);
+	return tag_long_name(&vol, name) || report(ctx, name);
 }
