@@ -38,13 +38,14 @@ install_libvirt() {
 	H
 	mkdir -p /dev/dst /{run,var/lib,var/log,var/cache}/libvirt /run/dst/libvirt
 }
+run_libvirt() { inside "$1" libvirtd --daemon --config /run/libvirt/conf --pid-file /run/libvirt/pid 3>&- 4>&-; }
 # shellcheck disable=SC2016 # for the inner shell
 start_libvirt() {
 	inside "$1" bash -ec 'for folder in /dev/dst /{run,var/lib,var/log}/libvirt /run/dst/libvirt /etc/libvirt/qemu; do
 			mount -t tmpfs tmp $folder
 		done
-		printf "%s\n" "auth_unix_rw = \"none\"" "host_uuid = \"$(< /proc/sys/kernel/random/uuid)\"" > /run/libvirt/conf
-		libvirtd --daemon --config /run/libvirt/conf --pid-file /run/libvirt/pid' 3>&- 4>&-
+		printf "%s\n" "auth_unix_rw = \"none\"" "host_uuid = \"$(< /proc/sys/kernel/random/uuid)\"" > /run/libvirt/conf'
+	run_libvirt "$1"
 	defer stop_libvirt "$1"
 }
 stop_libvirt() {
@@ -82,7 +83,7 @@ has_sectors() {
 }
 
 # bats test_tags=slow
-@test "a guest of libvirt migrates, starts only once, and starts elsewhere when its host is cut off" {
+@test "a guest of libvirt migrates, starts only once, and starts elsewhere when its host loses power or is cut off" {
 	local m written
 	hosts alpha beta gamma
 	for m in alpha beta; do truncate -s 10G "$(losetup -nO BACK-FILE "${pv[$m]}")"; losetup -c "${pv[$m]}"; done
@@ -115,9 +116,35 @@ has_sectors() {
 	is_primary alpha
 	refuses "volume web is in use on alpha" beta start web
 
+	echo "# a migration fails between two calls of the hook" >&3
+	install /dev/fd/0 /etc/libvirt/hooks/qemu.d/zzzz-refuse <<< $'#!/bin/sh\ncat > /dev/null\n[ "$2" != migrate ]'
+	refuses zzzz-refuse alpha migrate web qemu+ssh://beta/system --live
+	rm /etc/libvirt/hooks/qemu.d/zzzz-refuse
+	inside beta test -s /run/dst/libvirt/web.arrives
+	refuses "volume web is in use on alpha" beta start web
+	guest_writes alpha
+
+	echo "# its host loses power" >&3
+	written=$(($(lines alpha) + $(lines beta) + $(lines gamma)))
+	isolate alpha
+	kill -KILL "$(inside alpha cat /run/libvirt/pid)" "$(inside alpha cat /run/libvirt/qemu/web.pid)"
+	crash alpha
+	virsh_on beta start web --paused
+	has_sectors beta "$written"
+	restore alpha
+	retry 60 knows_writer alpha beta
+	not dd if=/dev/zero of="$(device_of alpha web)" bs=4k count=1 oflag=direct conv=nocreat status=none
+	has_sectors beta "$written"
+	inside alpha rm -r /run/libvirt/qemu
+	run_libvirt alpha
+	refuses "volume web is in use on beta" alpha start web
+	# The guest begins at its first sector again.
+	dd if=/dev/zero of="$(device_of beta web)" seek=1 count="$((written + 100))" oflag=direct conv=nocreat,fsync status=none
+	for m in alpha beta gamma; do inside $m truncate -s 0 /run/libvirt/said; done
+	virsh_on beta resume web
+
 	# From here on the guest is mostly paused. While it waits for its disk, a virtual second takes most of a real minute.
 	echo "# its host is cut off" >&3
-	migrates alpha beta
 	guest_writes beta
 	virsh_on beta suspend web
 	written=$(($(lines alpha) + $(lines beta) + $(lines gamma)))
