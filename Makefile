@@ -10,7 +10,7 @@ version := $(shell sed -n 's/^.define DST_VERSION "\(.*\)"/\1/p' kmod/version.h)
 
 # Pass these variables to the test scripts: `make check TESTS=mirror` and `TESTS=mirror make check` do the same.
 export KERNEL KERNELS TESTS FILTER TAGS JOBS SEED LATE DST_CACHE DST_MIRROR BATS_TEST_TIMEOUT DST_QEMU \
-	MINUTES COUNT ROUNDS WITHOUT
+	MINUTES COUNT ROUNDS WITHOUT PVE_LIBRARY
 
 ifeq ($(V),1)
   Q :=

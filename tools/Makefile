@@ -45,6 +45,8 @@ agent := lib/ocf/resource.d/dst/volume
 hooks := /etc/kernel/preinst.d/dst /etc/kernel/postinst.d/zz-dst
 # The name puts it after hooks that start volumes. AppArmor lets libvirt run no link to another folder.
 libvirt_hook := /etc/libvirt/hooks/qemu.d/zz-dst
+# Proxmox looks only here, whatever PREFIX is.
+proxmox_plugin := /usr/share/perl5/PVE/Storage/Custom/DSTPlugin.pm
 man7 := $(wildcard ../docs/man/*.7)
 # In a build for another architecture, EMULATOR runs its programs.
 run := LD_LIBRARY_PATH=$(LIB)/build $(EMULATOR) build/dstctl
@@ -158,6 +160,7 @@ install: all
 	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
 	$(Q)for hook in $(hooks); do install -D -m 755 system/kernel-hook $(DESTDIR)$$hook || exit; done
 	$(Q)install -D -m 755 build/libvirt-hook $(DESTDIR)$(libvirt_hook)
+	$(Q)install -D -m 644 system/DSTPlugin.pm $(DESTDIR)$(proxmox_plugin)
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
 	$(Q)[ -z "$(man7)" ] || install -m 644 $(man7) $(DESTDIR)$(PREFIX)/share/man/man7/
 
@@ -168,7 +171,7 @@ uninstall:
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(snapshot_rules) $(DESTDIR)$(PREFIX)/share/dst/dashboard.json
-	$(Q)rm -f $(addprefix $(DESTDIR),$(hooks) $(libvirt_hook))
+	$(Q)rm -f $(addprefix $(DESTDIR),$(hooks) $(libvirt_hook) $(proxmox_plugin))
 	$(Q)rm -f $(DESTDIR)$(PREFIX)/lib/dst/lvm-sync.so $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
 	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
