@@ -8,22 +8,60 @@
 
 #include "cli/cli.h"
 
+enum group { DAILY, OTHER, INTERNAL };
+
+static const char *const headings[] = {
+	"Daily commands", "Other commands", "Internal steps, which DST runs itself",
+};
+
+/* Each entry is an object, or an object with a verb. */
+static const char *const daily[] = {
+	"status", "top", "volume create", "volume delete", "volume clone", "volume show",
+	"volume resize", "snapshot create", "snapshot list", "snapshot rollback", "snapshot delete",
+	"pool create", "machine add", "machine list", NULL,
+};
+
+static const char *const internal[] = {
+	"copy", "volume writer", "volume save", "node rejoin", "snapshot auto", "pool probe",
+	"pool serve", "export probe", NULL,
+};
+
+static bool is_listed(const char *const *list, const struct command *command)
+{
+	char words[64];
+
+	command_words(command, words, sizeof(words));
+	while (*list && strcmp(*list, words) && strcmp(*list, command->object))
+		list++;
+	return *list;
+}
+
+static void print_group(const struct command *command, const char *object, enum group group)
+{
+	char words[64], usage[128];
+	bool is_first = true;
+
+	for (; command->object; command++) {
+		if ((object && strcmp(object, command->object)) ||
+		    group != (is_listed(daily, command) ? DAILY :
+			      is_listed(internal, command) ? INTERNAL : OTHER))
+			continue;
+		if (is_first)
+			printf("\n%s:\n", headings[group]);
+		is_first = false;
+		command_words(command, words, sizeof(words));
+		snprintf(usage, sizeof(usage), "%s %s", words, command->args);
+		printf("  %-26s %s\n", usage, command->summary);
+	}
+}
+
 /* Prints all commands, or those of one object. */
 void print_usage(const struct command *commands, const char *object)
 {
-	const struct command *command;
-	char words[128];
-
 	puts("Usage: dstctl COMMAND [ARGUMENT...] [--OPTION...]\n");
-	puts("Controls DST, the distributed block device.\n");
-	for (command = commands; command->object; command++) {
-		if (object && strcmp(object, command->object))
-			continue;
-		snprintf(words, sizeof(words), "%s%s%s %s", command->object,
-			 command->verb ? " " : "", command->verb ? command->verb : "",
-			 command->args);
-		printf("  %-26s %s\n", words, command->summary);
-	}
+	puts("Controls DST, the distributed block device.");
+	for (enum group group = DAILY; group <= INTERNAL; group++)
+		print_group(commands, object, group);
 	puts("\nEach command has the options --json and --help.");
 	puts("Exit status: 0 success, 1 failure, 2 wrong usage. status: 3 degraded, 4 down.");
 	puts("See also dstctl(8) and dst(7).");
