@@ -160,7 +160,7 @@ install: all
 	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
 	$(Q)for hook in $(hooks); do install -D -m 755 system/kernel-hook $(DESTDIR)$$hook || exit; done
 	$(Q)install -D -m 755 build/libvirt-hook $(DESTDIR)$(libvirt_hook)
-	$(Q)install -D -m 644 system/DSTPlugin.pm $(DESTDIR)$(proxmox_plugin)
+	$(Q)install -D -m 644 proxmox/PVE/Storage/Custom/DSTPlugin.pm $(DESTDIR)$(proxmox_plugin)
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
 	$(Q)[ -z "$(man7)" ] || install -m 644 $(man7) $(DESTDIR)$(PREFIX)/share/man/man7/
 

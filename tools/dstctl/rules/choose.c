@@ -283,7 +283,8 @@ static bool has_room(const struct cluster_view *view, const uint64_t *rooms, uin
 		if (k < i)
 			continue;
 		for (in_zone = 0; k < view->nr; k++)
-			in_zone += !share_zone(view, i, k) ? 0 : rooms[k] < bytes ? rooms[k] : bytes;
+			if (share_zone(view, i, k))
+				in_zone += rooms[k] < bytes ? rooms[k] : bytes;
 		sum += in_zone / most < bytes ? in_zone : bytes * most;
 	}
 	return sum / (uint64_t)copies >= bytes;

@@ -29,7 +29,8 @@ my sub dstctl (@words) {
         outfunc => sub ($line) { $output .= $line },
         errfunc => sub ($line) {
             my $error = eval { decode_json($line) } // { code => '', error => $line };
-            $error->{code} eq 'warning' ? warn "DST: $error->{error}\n" : push @errors, $error->{error};
+            return push @errors, $error->{error} if $error->{code} ne 'warning';
+            warn "DST: $error->{error}\n";
         },
     );
     # 3 and 4 say that something in a list is degraded or down.
@@ -287,15 +288,15 @@ sub volume_export ($class, $scfg, $storeid, $fh, $volname, $format, $snapname = 
     my $source = $snapname
         ? dstctl('snapshot', 'open', volume($volname), $snapname)
         : dstctl('volume', 'acquire', volume($volname), '--read');
-    my $close = sub { $class->deactivate_volume($storeid, $scfg, $volname, $snapname) if $snapname };
+    my $close_snapshot = sub { $class->deactivate_volume($storeid, $scfg, $volname, $snapname) if $snapname };
     or_undo(
         sub {
             PVE::Storage::Plugin::write_common_header($fh, $source->{size});
             run_command(['dd', 'if=' . device_in($source), qw(bs=1M iflag=direct status=none)], output => '>&' . fileno $fh);
         },
-        $close,
+        $close_snapshot,
     );
-    $close->();
+    $close_snapshot->();
     return;
 }
 
