@@ -25,7 +25,7 @@ peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
-all: $(hostile) build/disktest build/sumtest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
+all: $(hostile) build/disktest build/sumtest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-pair.md build/howto-ocfs2.md \
      build/pools.md build/guests.md build/cluster.md build/snapshots.md build/keys.md build/encryption.md build/howto-machines.md build/howto-pool-disks.md build/howto-second-site.md \
      build/repair.md build/operation.md build/monitoring.md build/failover.md build/parity.md build/howto-send.md build/howto-tls.md build/howto-libvirt.md build/howto-proxmox.md build/plain-ssh
 build build/hostile:

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Follows docs/user/parity.md. Its commands must work, and print the lines that it quotes.
+# Follows docs/user/parity.md, and the parity of howto-pair.md. Their commands must work, and print the lines that they quote.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -28,10 +28,10 @@ on_machine() { in_ns "$1" sh -c "${2/\/dev\/sd//dev/$1-}"; }
 		defer _export_gone $m one
 		defer _export_gone $m two
 	done
-	page=howto-cluster.md section "Set up"
+	page=howto-pair.md section "Six disks on three machines"
 	step
 	step
-	section "On whole disks"
+	page=howto-pair.md section "With parity"
 	step
 	defer on alpha volume stop data --force
 	step
@@ -40,6 +40,8 @@ on_machine() { in_ns "$1" sh -c "${2/\/dev\/sd//dev/$1-}"; }
 	defer on gamma volume stop data --force
 	all_well alpha beta gamma
 	step
+	section "Make a volume"
+	skip_step
 	step
 }
 

@@ -23,7 +23,7 @@ export real_size=1
 			# shellcheck disable=SC2046 # a list of words
 			in_ns "$m" $(sed "s/'//g; s/192.0.2/10.9.0/g; s/ data/ v/; s,/dev/sdb,/dev/$m,; s,/dev/sdc,/dev/${m}2," <<< "$line")
 		done
-	done < <(sed -nE '/^## A machine fails/q; s/^    ([a-z]+)# +(dstctl (export|volume create|volume attach))/\1 \2/p' "$BATS_TEST_DIRNAME/../build/howto-cluster.md")
+	done < <(sed -nE '1,/^## Six disks on three machines/d; /^#/q; s/^    ([a-z]+)# +(dstctl (export|volume create|volume attach))/\1 \2/p' "$BATS_TEST_DIRNAME/../build/howto-pair.md")
 	all_well a b c
 	tells a "HEALTHY: survives any 1 machine.*enough for the data of any one machine"
 	numbered "$BATS_TEST_TMPDIR/data" 20

@@ -5,9 +5,9 @@
 # shellcheck disable=SC2154 # page
 passed=0 current='setting up' began=$SECONDS
 
-# commands [HEADING]: prints the commands of this section, or of the whole page, as "MACHINE COMMAND"
+# commands [HEADING]: prints the commands below this heading of any level, or of the whole page, as "MACHINE COMMAND"
 commands() {
-	awk -v want="${1-}" '/^## / { heading = substr($0, 4) }
+	awk -v want="${1-}" 'sub(/^##+ /, "") { heading = $0 }
 		(want == "" || heading == want) && /^    +[a-z]+# / { sub(/# +/, " "); sub(/^ +/, ""); print }' "$page"
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Follows the main tasks of operation.md, failover.md and monitoring.md in docs/user. Their commands must work, and print the
-# lines that they quote.
+# Follows the main tasks of operation.md, failover.md, monitoring.md and other pages in docs/user. Their commands must work, and
+# print the lines that they quote.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -15,10 +15,10 @@ ip+=([alpha]=192.0.2.1 [beta]=192.0.2.2 [gamma]=192.0.2.3)
 
 on_machine() { inside "$1" sh -c "$2"; }
 
-# quick_start [OPTION...]: creates the volume of the README, with 8G
+# quick_start [OPTION...]: creates the volume of the README, with 2G
 quick_start() {
 	bytes=20G pools alpha beta gamma
-	on alpha volume create data --size 8G --on alpha,beta --witness-on gamma "$@"
+	on alpha volume create data --size 2G --on alpha,beta --witness-on gamma "$@"
 }
 # local_mirror: creates the volume "data" on /dev/sdb and /dev/sdc, which begins with $old
 local_mirror() {
@@ -40,11 +40,11 @@ local_mirror() {
 	section "Suspend a node"
 	step
 	step
-	section "The speed of a resync"
+	section "Limit a resync"
 	step
 	step
 	all_well alpha beta
-	section "Change the size"
+	page=pools.md section "Resize a volume"
 	step
 	all_well alpha beta
 	section "Reboot a machine"
@@ -72,6 +72,18 @@ local_mirror() {
 	step
 }
 
+# howto/ocfs2 has no ssh, and makes its volume on whole disks.
+# bats test_tags=slow
+@test "the guide for OCFS2 makes a volume in pools that both machines have" {
+	warning_allow 'data is shared'
+	bytes=20G pools alpha beta gamma
+	page=howto-ocfs2.md steps "Create the volume" 1
+	all_well alpha beta
+	head -c 1M /dev/urandom > "$BATS_TEST_TMPDIR/data"
+	dd if="$BATS_TEST_TMPDIR/data" of="$(device_of beta data)" bs=1M oflag=direct status=none
+	dd if="$(device_of alpha data)" bs=1M count=1 iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/data"
+}
+
 @test "the guide shows the status while a machine is down" {
 	page=monitoring.md
 	quick_start --failover 15
@@ -88,7 +100,7 @@ local_mirror() {
 	real_size=1 disk sdd 64
 	local_mirror
 	defer rm -f /etc/dst/config.json
-	section "Add or remove a whole disk"
+	page=howto-pair.md section "Add or remove a disk"
 	step
 	step
 	step
@@ -101,7 +113,7 @@ local_mirror() {
 @test "the guide finds the data on a disk" {
 	local_mirror
 	stop data
-	section "Read a copy without its volume"
+	page=repair.md section "Read a copy without its volume"
 	step
 	dd if=/dev/sdb bs=1M skip="$(($(dstctl node probe /dev/sdb --offset) >> 20))" count=32 iflag=direct status=none | cmp - "$old"
 }

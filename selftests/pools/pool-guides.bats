@@ -199,8 +199,9 @@ kept() { has_filling "$(device_of "$@")"; }
 
 @test "the guide gives a key to a new volume on whole disks, and to one that runs" {
 	bytes=16M hosts alpha beta gamma
-	page=keys.md
-	steps "Whole disks" 4
+	page=howto-pair.md
+	steps "Make a key" 2
+	steps "Without a witness" 2
 	on alpha volume stop data
 	on beta export set disk-b --allow 192.0.2.1
 	defer on beta export remove disk-b --force

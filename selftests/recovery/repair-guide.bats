@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Follows docs/user/repair.md. Its commands must work, and print the lines that it quotes.
+# Follows docs/user/repair.md, and the repairs of howto-pair.md. Their commands must work, and print the lines that they quote.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -28,7 +28,7 @@ filled() {
 	defer rm -f /etc/dst/dst.json
 	disk_gone sdb
 	put "$new" /dev/dst/data
-	section "Replace a disk"
+	page=howto-pair.md section "Replace a disk"
 	step 3
 	step
 	step
