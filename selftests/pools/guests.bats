@@ -155,6 +155,9 @@ names() { on "$1" machine list --json | jq -r '[.volumes[] | .long_name // .name
 	on c volume acquire v --read
 	has_mark c 2
 	equal "read-only" "$(blockdev --getro "$(device c)")" 1
+	all_well a b c
+	on c config save
+	not inside c grep '"v"' /etc/dst/config.json
 	write_mark a 3
 	closes a
 	device=$(device_of c "$(basename "$(on c snapshot open v one)")")
@@ -163,6 +166,11 @@ names() { on "$1" machine list --json | jq -r '[.volumes[] | .long_name // .name
 	equal copies "$(holders)" "a b w"
 	on c volume acquire v
 	write_mark c 4
+	for m in a b; do on $m volume acquire v --read; done
+	on c volume release v
+	on c snapshot rollback v one --no-snapshot
+	has_mark a 1
+	on c volume acquire v
 	on a volume set v --name u
 	not runs_on c u
 	on c volume acquire u --read
@@ -190,6 +198,13 @@ names() { on "$1" machine list --json | jq -r '[.volumes[] | .long_name // .name
 	tick a b
 	equal snapshots "$(snapshots)" ""
 	not runs_on b v
+
+	on a volume create y --size 20M --on a,b --witness-on w --guest
+	on c volume acquire y
+	isolate c
+	sleep 60
+	refused "may run there" on a volume delete y
+	on a volume delete y --force
 }
 
 @test "a guest's disk whose standby fails to start leaves nothing, and the room counts its copies once" {

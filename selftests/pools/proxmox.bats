@@ -8,7 +8,6 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/pools
 load ../lib/guide
-load ../lib/lvm-conf
 export BATS_TEST_TIMEOUT=3000 DM_DISABLE_UDEV=1 page=howto-proxmox.md
 disk=dst:vm-100-disk-0
 
@@ -41,7 +40,7 @@ cluster() {
 	truncate -s "${small_size:-1G}" "$(losetup -nO BACK-FILE "${pv[gamma]}")"
 	losetup -c "${pv[gamma]}"
 	steps "Set up the hosts" 4
-	for m; do pool "$m"; on alpha machine add "$m"; done
+	for m; do pool "$m" --class guests; on alpha machine add "$m"; done
 }
 # pve MACHINE FUNCTION ARGUMENT...: see call.pl. A warning of Perl is a failure
 pve() {
@@ -74,9 +73,9 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	pve alpha storage_info | jq -e '.dst | .active == 1 and .shared == 1 and .used == 0 and .total > 9.5e9 and .total < 11e9'
 	says $disk alpha vdisk_alloc dst 100 raw undef 1048576
 	pve gamma storage_info | jq -e '.dst.used > 1e9 and .dst.used < 1.3e9'
-	says "1073741824 raw null null" gamma volume_size_info $disk
+	says "1073741824 raw 0 null" gamma volume_size_info $disk
 	says dst:vm-100-disk-1 beta vdisk_alloc dst 100 undef undef 528
-	says "540672 raw null null" alpha volume_size_info dst:vm-100-disk-1
+	says "540672 raw 0 null" alpha volume_size_info dst:vm-100-disk-1
 	for name in cloudinit:4096 fleece-0:1 state-suspend-2027-01-15:130 state-part1:128; do
 		says "dst:vm-100-${name%:*}" alpha vdisk_alloc dst 100 raw "vm-100-${name%:*}" "${name#*:}"
 		names+=("vm-100-${name%:*}")
@@ -84,6 +83,7 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	says dst:$state beta vdisk_alloc dst 123456789 raw $state 8192
 	equal images "$(images beta 100)" "$(printf '%s\n' "${names[@]}" vm-100-disk-{0,1} | sort | xargs)"
 	equal images "$(images gamma 123456789)" $state
+	on alpha machine list --json | jq -e 'all(.volumes[]; .witnesses == ["gamma"])'
 	equal images "$(images alpha undef '["dst:vm-100-cloudinit"]')" vm-100-cloudinit
 	pve alpha volume_list dst 123456789 images | jq -e '.[0] | .size == 8388608 and .content == "images" and .format == "raw"'
 	activate gamma dst:$state
@@ -101,6 +101,7 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	for name in $(images alpha); do pve alpha vdisk_free "dst:$name"; done
 	is_empty
 
+	sed -i '/dst-class/d' "$tmp/storage.cfg"
 	printf '\tdst-copies 3\n\tshared 0\n' >> "$tmp/storage.cfg"
 	pve alpha storage_info | jq -e '.dst | .shared == 1 and .total < 1.1e9'
 	says $disk alpha vdisk_alloc dst 100 raw undef 4096
@@ -190,6 +191,7 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	done
 	equal copies "$(holders)" "alpha beta gamma"
 
+	deactivate delta $disk
 	pve delta volume_snapshot_rollback $disk vzdump
 	activate delta $disk
 	mount "$dev" "$tmp/mnt"
@@ -218,6 +220,7 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	on alpha volume delete base-100-disk-0
 	says $base delta vdisk_create_base $disk
 	says 1 alpha volume_has_feature clone $base
+	fails "Resize its clones" alpha volume_resize $base $((30 << 20)) 0
 	says 0 alpha volume_has_feature snapshot $base
 
 	says dst:vm-101-disk-0 delta vdisk_clone $base 101
@@ -231,6 +234,7 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 		reads "$dev" template
 		not writes "$dev" wrong
 	done
+	all_well alpha beta gamma delta
 	pve beta vdisk_free $base
 
 	says dst:vm-102-disk-1 alpha rename_volume dst:vm-101-disk-0 102 undef
@@ -275,7 +279,7 @@ measure() {
 	jq -e '.dst.active' "$tmp/result"
 	timed "$1, list" pve alpha vdisk_list dst
 	jq -e --argjson n "$2" '.dst | length >= $n and all(.size > 0)' "$tmp/result"
-	timed "$1, create" pve alpha vdisk_alloc dst "$2" raw undef $((32 << 20))
+	timed "$1, create" pve alpha vdisk_alloc dst "$2" raw undef 16384
 	timed "$1, activate" pve alpha activate_volumes "[$(< "$tmp/result")]"
 	timed "$1, clone" pve alpha vdisk_clone dst:base-100-disk-0 "$2"
 	equal copies "$(places alpha "$(jq -r '.[4:]' "$tmp/result")" | tr -cd ,/)" ,/
@@ -283,14 +287,12 @@ measure() {
 }
 @test "with 200 disks and a dead host, disks are listed, created, cloned and freed" {
 	local i hosts=(alpha beta delta)
-	# The disks are in memory, and LVM would fill their metadata with zeroes.
-	lvm_conf 'allocation { zero_metadata = 0 }'
 	warning_allow "the clone has no copy there"
-	pool_size=8T small_size=40G cluster delta
-	on alpha volume create vm-100-disk-0 --size 32G --on alpha,delta --witness-on gamma --guest
+	pool_size=4G small_size=2G cluster delta
+	on alpha volume create vm-100-disk-0 --size 16M --on alpha,delta --witness-on gamma --guest
 	pve alpha vdisk_create_base $disk
 	measure "1 disk" 1
-	for ((i = 2; i < 200; i++)); do on "${hosts[i % 3]}" volume create "vm-$((i + 1000))-disk-0" --size 32G --guest --here > /dev/null; done
+	for ((i = 2; i < 200; i++)); do on "${hosts[i % 3]}" volume create "vm-$((i + 1000))-disk-0" --size 16M --guest --here --class guests > /dev/null; ((i % 20)) || echo "# $i $(grep -E '^(MemAvail|Shmem:|Slab|Vmalloc[U]|KernelSt)' /proc/meminfo | xargs)" >&3; done
 	measure "$i disks" $i
 	isolate delta
 	sleep 60

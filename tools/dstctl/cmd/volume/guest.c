@@ -6,11 +6,7 @@
  * guest that runs from being displaced by mistake.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/ioctl.h>
-#include <sys/mount.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -146,8 +142,7 @@ static int prepare_in_pools(struct acquisition *a)
 		return refuse("this machine is the second site of volume %s. %s", vol->name,
 			      "Start its guest at the first site");
 	return (!running_on(vol, vol->cluster.all) && attach_here(vol)) ||
-	       (!option(a->ctx, "read") && add_forward_export(vol->ctx, vol->key)) ||
-	       await_device(a->ctx, 0);
+	       add_forward_export(vol->ctx, vol->key) || await_device(a->ctx, 0);
 }
 
 /* Only the primary is sure to have the latest record. */
@@ -192,23 +187,6 @@ static bool is_writer_unknown(struct acquisition *a)
 	return a->vol.primary && json_number(a->vol.volume, "writer_ticket") && (!m || m->away);
 }
 
-/* Its writes would fail anyway. But with this flag, mount(8) and others do not try any. */
-static int set_read_only(const struct context *ctx, int on)
-{
-	const char *path = volume_device(guest_status(ctx));
-	char now[4];
-	int fd, err;
-
-	device_attribute(path, "ro", now, sizeof(now));
-	if ((*now == '1') == on)
-		return 0;
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	err = fd < 0 || ioctl(fd, BLKROSET, &on) ? errno : 0;
-	if (fd >= 0)
-		close(fd);
-	return err ? refuse("can't change the read-only flag of %s: %s", path, strerror(err)) : 0;
-}
-
 static int take_role(struct acquisition *a)
 {
 	const char *writer = user_of(a, "writer_ticket", "writer");
@@ -221,7 +199,7 @@ static int take_role(struct acquisition *a)
 		return refuse_with(EBUSY, "volume %s is in use on %s. %s. %s", ctx->args[0],
 				   writer ?: next, "End its guest there, and release it",
 				   "With --force, the writes of that guest fail");
-	if (set_read_only(ctx, false) || set_ticket(ctx, a->ticket))
+	if (set_ticket(ctx, a->ticket))
 		return EXIT_REFUSED;
 	/* A guest has migrated to the next writer, and has not written there yet. */
 	if (follows && next && !writer && old &&
@@ -231,6 +209,15 @@ static int take_role(struct acquisition *a)
 	    await_device(ctx, a->ticket))
 		return EXIT_REFUSED;
 	return !follows && dst_volume__promote(ctx->dst, ctx->args[0]) ? refused(ctx) : 0;
+}
+
+/* A reader has a ticket that the record does not name. So it counts as having acquired the disk. */
+static int become_reader(const struct acquisition *a)
+{
+	const json_t *volume = guest_status(a->ctx);
+
+	return (!json_number(volume, "ticket") && !json_number(volume, "open") &&
+		set_ticket(a->ctx, a->ticket)) || set_read_only(a->ctx, true);
 }
 
 static int report_writers(const struct context *ctx)
@@ -257,6 +244,19 @@ static bool has_copy_here(const json_t *volume)
 	return false;
 }
 
+/* The next command needs a primary. If no standby takes over, a failover does later. */
+static void hand_over(const struct context *ctx)
+{
+	DST_OPTS(dst_volume_demote_opts, opts);
+	int64_t end = now_ms() + DEVICE_MS;
+
+	if (!is_primary_status(guest_status(ctx)) ||
+	    dst_volume__demote(ctx->dst, ctx->args[0], &opts))
+		return;
+	while (!json_flag(guest_status(ctx), "has_primary") && now_ms() < end)
+		usleep(POLL_US);
+}
+
 /* A machine without a copy attaches only for its guest. Else it would be in the way of a rename. */
 static int leave(const struct context *ctx, const json_t *volume)
 {
@@ -264,9 +264,11 @@ static int leave(const struct context *ctx, const json_t *volume)
 
 	if (!pool_node_of(volume))
 		return 0;
-	if (!has_copy_here(volume) && !is_in_config("volumes", name) &&
-	    (dst_volume__stop(ctx->dst, name, NULL) || update_links()))
-		return refused(ctx);
+	if (!has_copy_here(volume) && !is_in_config("volumes", name)) {
+		hand_over(ctx);
+		if (dst_volume__stop(ctx->dst, name, NULL) || update_links())
+			return refused(ctx);
+	}
 	return remove_forward_export(ctx);
 }
 
@@ -284,7 +286,7 @@ int volume_acquire(struct context *ctx)
 	status = goes_to_pools(ctx) ? prepare_in_pools(&a) : prepare_alone(&a);
 	is_named = names_ticket(a.vol.volume, json_number(before, "ticket"));
 	if (!status && option(ctx, "read"))
-		return (!is_named && set_read_only(ctx, true)) || report_writers(ctx);
+		return (!is_named && become_reader(&a)) || report_writers(ctx);
 	/* A manager may ask again for the disk of a guest that runs here. */
 	if (!status && (option(ctx, "next") || option(ctx, "again")) && is_named &&
 	    json_number(before, "open"))

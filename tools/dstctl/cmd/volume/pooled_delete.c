@@ -45,6 +45,18 @@ static bool may_use(struct pooled *vol, const struct machine *machine)
 	       cluster_locate(&vol->cluster, json_text(vol->volume, "next_writer")) == machine;
 }
 
+/* A machine without a copy that does not answer is not among those of the volume. */
+static int check_writer_answers(struct pooled *vol, const char *key)
+{
+	const char *host = json_text(vol->volume, key);
+
+	if (!*host || cluster_locate(&vol->cluster, host))
+		return 0;
+	return refuse_with(EHOSTUNREACH,
+			   "can't reach %s, and the guest of volume %s may run there. --force DESTROYS the volume anyway",
+			   host, vol->name);
+}
+
 /*
  * Refuses if the volume may be in use on a machine that is away. That machine may be the primary,
  * if this one is cut off. It may also be a standby that has a shared volume open.
@@ -62,7 +74,8 @@ static int check_not_elsewhere(struct pooled *vol)
 			return refuse_with(EHOSTUNREACH, "%s. Volume %s may run there. %s",
 					   why_unusable(m), vol->name,
 					   "--force DESTROYS the other copies anyway");
-	return shared && check_no_other_standby(vol);
+	return shared && (check_writer_answers(vol, "writer") ||
+			  check_writer_answers(vol, "next_writer") || check_no_other_standby(vol));
 }
 
 /* Returns true if the volume has gone on without the copy on this machine. */

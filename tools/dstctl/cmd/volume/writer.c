@@ -3,8 +3,11 @@
  * The steps for the writer of a guest's disk that need only this machine. guest.c combines them.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -48,6 +51,24 @@ const char *own_host(void)
 								      NULL;
 }
 
+/* The writes of a reader would fail anyway. But with this flag, mount(8) tries none. */
+int set_read_only(const struct context *ctx, int on)
+{
+	const char *path = volume_device(guest_status(ctx));
+	char now[4];
+	int fd, err;
+
+	device_attribute(path, "ro", now, sizeof(now));
+	if ((*now == '1') == on)
+		return 0;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	err = fd < 0 || ioctl(fd, BLKROSET, &on) ? errno : 0;
+	if (fd >= 0)
+		close(fd);
+	return err ? refuse("can't change the read-only flag of %s: %s", path, strerror(err)) : 0;
+}
+
+/* The device is no longer read-only then. */
 int set_ticket(const struct context *ctx, uint64_t ticket)
 {
 	int64_t end = now_ms() + CLOSE_MS;
@@ -59,7 +80,7 @@ int set_ticket(const struct context *ctx, uint64_t ticket)
 	if (err == -EBUSY)
 		return refuse_with(EBUSY, "%s. First end the guest or the program that has it open",
 				   error_text(ctx));
-	return err ? refused(ctx) : 0;
+	return err ? refused(ctx) : set_read_only(ctx, false);
 }
 
 /* This machine must be the primary. */

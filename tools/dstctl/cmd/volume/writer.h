@@ -12,6 +12,7 @@ const json_t *guest_status(const struct context *ctx);
 bool names_ticket(const json_t *volume, uint64_t ticket);
 uint64_t new_ticket(void);
 const char *own_host(void);
+int set_read_only(const struct context *ctx, int on);
 int set_ticket(const struct context *ctx, uint64_t ticket);
 int name_writer_here(const struct context *ctx, enum dst_naming naming, uint64_t ticket,
 		     const char *host);

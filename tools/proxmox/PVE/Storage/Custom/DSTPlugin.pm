@@ -148,7 +148,7 @@ sub list_images ($class, $storeid, $scfg, $vmid = undef, $vollist = undef, $cach
     for my $volume (cluster($scfg, $cache)->{volumes}->@*) {
         my ($name, undef, $owner) = ($volume->{long_name} // $volume->{name}) =~ $IMAGE or next;
         next if $vollist ? !any { $_ eq "$storeid:$name" } $vollist->@* : defined $vmid && $owner ne $vmid;
-        push @images, { volid => "$storeid:$name", vmid => $owner, format => 'raw', size => $volume->{size} // 0 };
+        push @images, { volid => "$storeid:$name", vmid => $owner, format => 'raw', size => $volume->{size} };
     }
     return \@images;
 }
@@ -203,11 +203,12 @@ sub rename_volume ($class, $scfg, $storeid, $volname, $vmid, $name = undef) {
 
 sub volume_size_info ($class, $scfg, $storeid, $volname, @) {
     my ($size) = dstctl('volume', 'show', volume($volname))->{size} =~ /(\d+)/;
-    return wantarray ? (int $size, 'raw', undef, undef) : int $size;
+    return wantarray ? (int $size, 'raw', 0, undef) : int $size;
 }
 
 sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = undef, $snapname = undef) {
     die "DST: a snapshot can't be resized\n" if $snapname;
+    die "DST: a template can't be resized. Resize its clones\n" if ($class->parse_volname($volname))[5];
     dstctl('volume', 'resize', volume($volname), '--size', whole_blocks($bytes));
     return;
 }
