@@ -32,10 +32,11 @@ setup() {
 }
 
 on_machine() { inside "$1" bash -c "${2//\/dev\/sdb/${pv[$1]}}"; }
-# cluster [MACHINE...]: follows the guide, and adds more hosts. Only gamma has a small pool
+# cluster [MACHINE...]: follows the guide, and adds more hosts. Only gamma has a small pool. With $folder, the disks are there
 cluster() {
 	local m
 	hosts alpha beta gamma "$@"
+	for m in ${folder:+"${all[@]}"}; do pv[$m]=$(BATS_TEST_TMPDIR=$folder loop_disk "$m" 1G); done
 	for m in alpha beta "$@"; do truncate -s "${pool_size:-10G}" "$(losetup -nO BACK-FILE "${pv[$m]}")"; losetup -c "${pv[$m]}"; done
 	truncate -s "${small_size:-1G}" "$(losetup -nO BACK-FILE "${pv[gamma]}")"
 	losetup -c "${pv[gamma]}"
@@ -144,6 +145,7 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	owner beta
 	fails "in use on delta" beta activate_volumes "[\"$disk\"]"
 	isolate delta
+	pve beta vdisk_list dst | jq -e '.dst[0].size == 31461376'
 	activate beta $disk
 	reads "$dev" 3
 	background writes "$old" wrong
@@ -268,8 +270,9 @@ is_empty() { equal "left in the pools" "$(holders)$(snapshots)" ""; }
 	pve alpha volume_export stdout dst:vm-101-disk-0 raw+size undef undef 0 | cmp - "$tmp/out"
 }
 
-# timed NAME COMMAND...: prints its virtual time for benchmarks.md
+# timed NAME COMMAND...: prints its virtual time for benchmarks.md. It finds no note that a host is dead
 timed() {
+	inside alpha sh -c 'rm -f /run/dst-pool/silent-*'
 	local start=${EPOCHREALTIME/.}
 	"${@:2}" > "$tmp/result"
 	echo "# $1: $(((${EPOCHREALTIME/.} - start) / 1000)) ms" >&3
@@ -286,13 +289,17 @@ measure() {
 	timed "$1, free" pve alpha vdisk_free "$(xargs < "$tmp/result")"
 }
 @test "with 200 disks and a dead host, disks are listed, created, cloned and freed" {
-	local i hosts=(alpha beta delta)
+	local i kind hosts=(alpha beta delta)
 	warning_allow "the clone has no copy there"
-	pool_size=4G small_size=2G cluster delta
+	folder=/x/results pool_size=4G small_size=2G cluster delta
 	on alpha volume create vm-100-disk-0 --size 16M --on alpha,delta --witness-on gamma --guest
 	pve alpha vdisk_create_base $disk
 	measure "1 disk" 1
-	for ((i = 2; i < 200; i++)); do on "${hosts[i % 3]}" volume create "vm-$((i + 1000))-disk-0" --size 16M --guest --here --class guests > /dev/null; ((i % 20)) || echo "# $i $(grep -E '^(MemAvail|Shmem:|Slab|Vmalloc[U]|KernelSt)' /proc/meminfo | xargs)" >&3; done
+	# All machines share 1.7G of memory, and the nodes of a guest's disk take 12M. So the last 130 disks have one copy.
+	for ((i = 2; i < 200; i++)); do
+		if ((i < 70)); then kind=("${hosts[i % 3]}" --guest --here); else kind=("${hosts[i % 2]}" --on "${hosts[i % 2]}"); fi
+		on "${kind[0]}" volume create "vm-$((i + 1000))-disk-0" --size 16M --class guests "${kind[@]:1}" > /dev/null
+	done
 	measure "$i disks" $i
 	isolate delta
 	sleep 60

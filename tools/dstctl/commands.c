@@ -788,7 +788,7 @@ const struct command all_commands[] = {
 	  "tell all machines under which name ssh reaches one of them", no_options,
 	  machine_rename },
 	{ "machine", "evacuate", "MACHINE", 1, 1,
-	  "move all volumes off a machine, also off a dead one. Its snapshots stay",
+	  "move all volumes off a machine, also off a dead one",
 	  machine_evacuate_options, machine_evacuate },
 	{ "machine", "forget", "MACHINE", 1, 1,
 	  "stop looking for a machine that is gone for good. This deletes no data", no_options,

@@ -304,13 +304,11 @@ static void give_up_dead(struct cluster *cluster, size_t first)
 
 	await_replies_until(cluster, now_ms() + HELLO_MS);
 	for (m = cluster->all + first; *cluster->all->pool && m < cluster_end(cluster); m++) {
-		if (m->reply || m->away || !*hinted_address(cluster, m->name))
+		if (m->reply || m->away || !needs_probe(hinted_address(cluster, m->name)))
 			continue;
 		json_array_extend(pools, WORDS(hinted_address(cluster, m->name)));
 		json_array_extend(logins, WORDS(ssh_address(m)));
 	}
-	if (!json_array_size(pools))
-		return;
 	probe_machines(pools, logins);
 	await_replies_until(cluster, 0);
 	for (m = cluster->all + first; m < cluster_end(cluster); m++) {

@@ -50,6 +50,7 @@ const char *cluster_file_update(json_t *changes);
 
 /* silence.c */
 bool is_silent(const char *uri);
+bool needs_probe(const char *uri);
 void probe_machines(const json_t *pools, const json_t *logins);
 
 /* steps.c */

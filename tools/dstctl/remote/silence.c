@@ -18,17 +18,28 @@
 #define ANSWER_MS	1500	/* for two SYN packets */
 #define AGAIN_MS	200	/* for one, if a command has lately waited in vain */
 #define POOL_FIRST_MS	100
+#define FRESH_MS	5000	/* for so long, this command does not probe a dead machine again */
 #define REMEMBER_MS	30000
 
 /* Has the time of the probe for each silent address. It outlasts kept_release(). */
 static json_t *silent;
 
-/* Returns true if probe_machines() has lately found the machine with this pool address dead. */
-bool is_silent(const char *uri)
+static bool was_silent_within(const char *uri, int64_t ms)
 {
 	const json_t *when = json_object_get(silent, uri);
 
-	return when && now_ms() - json_integer_value(when) < REMEMBER_MS;
+	return when && now_ms() - json_integer_value(when) < ms;
+}
+
+/* Returns true if probe_machines() has lately found the machine with this pool address dead. */
+bool is_silent(const char *uri)
+{
+	return was_silent_within(uri, REMEMBER_MS);
+}
+
+bool needs_probe(const char *uri)
+{
+	return *uri && !was_silent_within(uri, FRESH_MS);
 }
 
 /* Returns a socket that connects, or -1 if nothing can be told. */

@@ -255,6 +255,8 @@ static void assess_unseen(struct cluster *cluster, json_t *volume)
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		there = json_find(json_object_get(m->result, "volumes"), "uuid",
 				  json_text(volume, "uuid"));
+		if (json_number(there, "size"))
+			json_object_set(volume, "size", json_object_get(there, "size"));
 		if (there && !json_flag(there, "has_primary"))
 			return;
 	}
@@ -491,6 +493,7 @@ int machine_list(struct context *ctx)
 	json_array_foreach(volumes, i, volume)
 		assess_unseen(&cluster, volume);
 	if (!json_array_size(machines))
-		return refuse_with(ENOENT, "this machine knows no pool. Name a machine with --on");
+		return refuse_with(ENOENT,
+				   "this machine knows no pool. Make one with 'dstctl pool create', or name a machine with --on");
 	return report(ctx, machines, volumes, room, setting(&cluster, "cluster"));
 }

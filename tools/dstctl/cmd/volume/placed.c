@@ -87,14 +87,14 @@ static int fit_to_cluster(struct request *r)
 		return refuse_with(ENOENT, "no pool takes new volumes. %s. %s",
 				   "'dstctl pool create' makes one, and 'dstctl machine add' finds others",
 				   "For whole disks, give them as arguments");
-	if (hosts == 1 && !option(ctx, "copies") && !r->data) {
+	if (hosts == 1 && !option(ctx, "copies") && !r->data && !option(ctx, "guest")) {
 		warn("warning: only one machine is known, so the volume gets one copy. %s",
 		     "'dstctl machine add' adds machines, and 'dstctl node add' copies");
 		p->copies = 1;
 	}
 	may_fail = (int)(r->data ? r->parity : spare_votes((uint64_t)p->copies));
 	p->witnesses = witnesses_for(p->copies, may_fail);
-	if (hosts == 2 && p->copies == 2) {
+	if ((hosts == 2 || (hosts == 1 && option(ctx, "guest"))) && p->copies == 2) {
 		p->witnesses = 0;
 		if (r->fails_over && !option(ctx, "failover"))
 			warn("warning: only two machines are known, so the volume gets %s",
@@ -106,6 +106,8 @@ static int fit_to_cluster(struct request *r)
 	if (p->copies + p->witnesses >= 3)
 		return 0;
 	r->fails_over = false;
+	if (option(ctx, "guest"))
+		return refuse("a guest's disk needs two copies and three machines. 'dstctl machine add' adds one");
 	if (strcmp(option(ctx, "failover") ?: "0", "0"))
 		return refuse("--failover needs two copies and three machines. %s",
 			      "'dstctl machine add' adds one");
@@ -162,6 +164,8 @@ static int refuse_placement(const struct request *r)
 			   p->wish.witness ? "its witness" :
 			   textf("%s %d", r->data ? "shard" : "copy", p->nr + 1),
 			   lacks_text(&r->survey.view, &p->wish),
+			   option(r->ctx, "guest") ?
+			   "Add a machine or a disk, or repair what 'dstctl machine list' shows" :
 			   "Add a machine or a disk, or name the machines with --on. For a volume that is larger than a pool, name more machines, and add --policy spread");
 }
 

@@ -32,7 +32,7 @@ static void print_absent(const struct context *ctx, const struct dst_recovery_co
 		puts("No node with data is absent");
 		return;
 	}
-	fputs(cost->abandons ? "Nodes to abandon:" : "Absent nodes:", stdout);
+	fputs(cost->abandons ? "Nodes to abandon:" : "These nodes are absent:", stdout);
 	for (i = 0; i < json_array_size(nodes); i++)
 		printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(nodes, i)));
 	puts(ctx->nargs > 1 ? " (only the nodes that you have named were asked)" : "");
