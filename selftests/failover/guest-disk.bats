@@ -48,6 +48,9 @@ guest_disk() {
 	write_mark b 3 1
 	has_role b primary
 	has_mark b 2
+	# Until a has read the new record, its write makes it the primary, and fails only there.
+	cannot_write a
+	write_mark b 3 1
 	cannot_write a
 	sync "$(device a)"
 	has_role b primary
