@@ -6,12 +6,13 @@
 # shellcheck source=selftests/howto/vms.bash
 . "$howto/vms.bash"
 
-# gamma has the switch.
+# The machine $switch joins all cables, so the others lose each other while it is off. If it is not in $all, it does nothing else.
+switch=${switch:-gamma}
 power_on() {
 	local m cables=(-e "$tmp/$1.link=$tmp/to-$1.link")
-	if [ "$1" = gamma ]; then
+	if [ "$1" = "$switch" ]; then
 		cables=()
-		for m in "${all[@]}"; do [ "$m" = gamma ] || cables+=(-e "$tmp/to-$m.link=$tmp/$m.link"); done
+		for m in "${all[@]}"; do [ "$m" = "$switch" ] || cables+=(-e "$tmp/to-$m.link=$tmp/$m.link"); done
 	fi
 	start_vm "$1" -t 14400 -x files="$files" -x packages="$howto/../system/packages" -d "system=$tmp/$1.system" "${cables[@]}" \
 		exec /x/howto/vm-guest blank
@@ -27,7 +28,7 @@ install_packages() {
 	install -m 600 "$extra/etc/ssh/ssh_host_ed25519_key" "$shared/ssh/id_ed25519"
 	cp "$extra/etc/ssh/ssh_host_ed25519_key.pub" "$shared/ssh/authorized_keys"
 	echo "* $(< "$shared/ssh/authorized_keys")" > "$shared/ssh/known_hosts"
-	for m in "${all[@]}"; do
+	for m in $(printf '%s\n' "${all[@]}" "$switch" | sort -u); do
 		cp --sparse=always "$1" "$tmp/$m.system"
 		power_on "$m"
 	done
