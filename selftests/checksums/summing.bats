@@ -197,7 +197,7 @@ old_disks() {
 	again v "${nodes[@]}"
 	summed
 	cold
-	volume_is v format "${corpus##*/}"
+	volume_is v format 1.0
 }
 small() { old_disks "$1"; all_right; protected 0 1023; }
 large() { old_disks "$1"; got_both_ends /dev/dst/v "$old" "$new"; protected 512 $(($(last_mib /dev/dst/v) * 256)); }

@@ -17,9 +17,13 @@ got_both_ends() {
 	got "$2" "$1" 2 && got "$3" "$1" "$last" && zeroes "$1" 0 2M && zeroes "$1" $((last - 2))M 2M
 }
 
-# each_release FUNCTION...: calls it for each corpus, whose folder is then $corpus
+# shellcheck disable=SC2034 # for the recipes and the tests
+corpus_guest=long:vm-100-state-a-name-that-is-too-long
+
+# [with=PART] each_release FUNCTION...: calls it for each corpus that has this part. Its folder is then $corpus
 each_release() {
 	for corpus in "$BATS_TEST_DIRNAME"/../corpus/[0-9]*; do
+		[ ! "${with-}" ] || [ -e "$corpus/$with.tar.xz" ] || continue
 		echo "release ${corpus##*/}"
 		"$@"
 		run_deferred

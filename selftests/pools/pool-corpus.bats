@@ -12,11 +12,11 @@ load ../lib/corpus
 
 export BATS_TEST_TIMEOUT=600
 
-# start_pools [MACHINE]: that one has no pool yet
-start_pools() {
+# boot_pools PART [MACHINE]: that one has no pool yet
+boot_pools() {
 	local m
-	unpacked pools
-	bytes=$(stat -c %s "$part/a.disk") hosts a b w "$@"
+	unpacked "$1"
+	bytes=$(stat -c %s "$part/a.disk") hosts a b w "${@:2}"
 	corpus_data
 	for m in a b w; do
 		filled_from "$part/$m.disk" "${pv[$m]}"
@@ -25,6 +25,9 @@ start_pools() {
 	done
 	restore w b a
 	all_well a b w
+}
+start_pools() {
+	boot_pools pools "$@"
 	# After a power failure, either machine may become the primary.
 	primary=a standby=b
 	has_role a primary || primary=b standby=a
@@ -67,6 +70,32 @@ old_snapshots() {
 }
 # bats test_tags=slow
 @test "snapshots are scrubbed, sent, and follow their volume to another machine" { each_release old_snapshots; }
+
+old_guest() {
+	boot_pools guest
+	on w machine list --json | jq -e --arg name "${corpus_guest#*:}" '.volumes[0].long_name == $name and all(.machines[]; .pool.class == "nvme")'
+	on b snapshot schedule "$corpus_guest" | grep "7 daily"
+	on b volume acquire "$corpus_guest"
+	got "$old" "$(device_of b "$corpus_guest")"
+	got "$new" "$(device_of b "$corpus_guest")" 4
+	put "$new" "$(device_of b "$corpus_guest")"
+	not put "$old" "$(device_of a "$corpus_guest")"
+	raw=1 got "$old" "$(on a snapshot open "$corpus_guest" first)"
+}
+@test "a guest's disk keeps its long name, its class and its schedule, and gets a new writer" { with=guest each_release old_guest; }
+
+old_streams() {
+	unpacked streams
+	pools a
+	corpus_data
+	on a snapshot receive v --copies 1 < "$part/full"
+	got "$old" "$(device a)"
+	zeroes "$(device a)" 4M 4M
+	on a snapshot receive v < "$part/difference"
+	got "$old" "$(device a)"
+	got "$new" "$(device a)" 4
+}
+@test "a full stream and a difference are received" { with=streams each_release old_streams; }
 
 @test "a pool whose file has an unknown key is not taken for lost" {
 	pools a

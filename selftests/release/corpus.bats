@@ -32,7 +32,7 @@ works_on() {
 	stop v
 	again v "${disks[@]}"
 	got "$new" /dev/dst/v
-	volume_is v format "${corpus##*/}"
+	volume_is v format 1.0
 }
 
 clean() {
@@ -43,6 +43,16 @@ clean() {
 	works_on
 }
 @test "a mirror with a witness and settings" { each_release clean; }
+
+damaged() {
+	connected damaged
+	again v "${disks[@]}"
+	dstctl volume scrub v --wait
+	node_is v 0 checksum_repaired 4096
+	node_is v 1 checksum_repaired 0
+	works_on
+}
+@test "stored checksums tell which copy has a wrong block" { with=damaged each_release damaged; }
 
 crashed() { started crashed; works_on; }
 @test "a mirror that has crashed" { each_release crashed; }
