@@ -107,7 +107,8 @@ static int fit_to_cluster(struct request *r)
 		return 0;
 	r->fails_over = false;
 	if (option(ctx, "guest"))
-		return refuse("a guest's disk needs two copies and three machines. 'dstctl machine add' adds one");
+		return refuse("a guest's disk needs two copies and three machines. %s",
+			      "'dstctl machine add' adds one");
 	if (strcmp(option(ctx, "failover") ?: "0", "0"))
 		return refuse("--failover needs two copies and three machines. %s",
 			      "'dstctl machine add' adds one");
