@@ -36,6 +36,7 @@ on_machine() { inside "$1" bash -c "${2//\/dev\/sdb/${pv[$1]}}"; }
 cluster() {
 	local m
 	hosts alpha beta gamma "$@"
+	# shellcheck disable=SC2004 # pv has names as its keys
 	for m in ${folder:+"${all[@]}"}; do pv[$m]=$(BATS_TEST_TMPDIR=$folder loop_disk "$m" 1G); done
 	for m in alpha beta "$@"; do truncate -s "${pool_size:-10G}" "$(losetup -nO BACK-FILE "${pv[$m]}")"; losetup -c "${pv[$m]}"; done
 	truncate -s "${small_size:-1G}" "$(losetup -nO BACK-FILE "${pv[gamma]}")"
