@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl snapshot open and close, on a machine without the snapshot. The machines that have it make
- * a temporary clone. That is a guest's disk, which any machine can read, and which none acquires.
+ * a temporary clone. That is a guest's disk, which any machine can read. It has no writer.
  */
 #include <errno.h>
 
