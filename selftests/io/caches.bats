@@ -175,7 +175,7 @@ distant() {
 }
 
 # Guards against: only one disk has the mark and the data, and the assembly does not look there (R3).
-# bats test_tags=R3
+# bats test_tags=quick,R3
 @test "copies become equal after a crash in which only one has got a write that followed its mark" {
 	export prefilled=1
 	host_disk=cache=8 mirrored 2 16

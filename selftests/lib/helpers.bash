@@ -319,13 +319,20 @@ disk() {
 	# With virtual time (UML), time only passes while a process waits. A completion by timer makes it pass.
 	[ "${DST_KERNEL-}" != uml ] || { echo 2 > "$folder/irqmode"; echo 1000000 > "$folder/completion_nsec"; }
 	for attribute; do
-		case $attribute in cache=*) attribute=cache_size=${attribute#*=} ;; esac
+		case $attribute in cache=*) attribute=cache_size=${attribute#*=}; _preempt_fully ;; esac
 		if [ ! -e "$folder/${attribute%%=*}" ]; then echo "null_blk has no ${attribute%%=*}" >&2; return 1; fi
 		echo "${attribute#*=}" > "$folder/${attribute%%=*}" || return
 	done
 	echo 1 > "$folder/power" || return
 	retry 5 test -b "/dev/$name" >&2 || return
 	echo "/dev/$name"
+}
+# null_blk spins while another thread writes back a page of its cache. With one CPU, that thread runs only if it can preempt.
+_preempt_fully() {
+	local file=/sys/kernel/debug/sched/preempt
+	[[ -e $file && $(< $file) =~ \((none|voluntary)\) ]] || return 0
+	defer sh -c "echo ${BASH_REMATCH[1]} > $file"
+	echo full > $file
 }
 _disk_gone() { [ ! -d "/sys/kernel/config/nullb/$1" ] || rmdir "/sys/kernel/config/nullb/$1"; }
 # disk_gone NAME: removes the disk now, like a disk that is pulled out
