@@ -326,7 +326,6 @@ int dsti_connect(struct dst_handle *handle)
 		mnl_socket_close(nl);
 		return err;
 	}
-	/* Ignore errors: older kernels lack some of these options. */
 	mnl_socket_setsockopt(nl, NETLINK_EXT_ACK, &on, sizeof(on));
 	mnl_socket_setsockopt(nl, NETLINK_CAP_ACK, &on, sizeof(on));
 	mnl_socket_setsockopt(nl, NETLINK_GET_STRICT_CHK, &on, sizeof(on));
