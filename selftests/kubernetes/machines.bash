@@ -78,6 +78,22 @@ pretend_release() {
 	for m in "${@:2}"; do on "$m" mount --bind /var/tmp/machines/version /sys/module/dstblk/version; done
 }
 
+# use_tools MACHINE [ROOT]: the machine gets the programs that are installed in ROOT, or else its own again
+use_tools() {
+	local path
+	for path in /usr/sbin/dstctl /usr/lib/dst /usr/lib/*/libdstbpf.so.1; do
+		if [ "${2-}" ]; then on "$1" mount --bind "$2$path" "$path"; elif on "$1" mountpoint -q "$path"; then on "$1" umount --lazy "$path"; fi
+	done
+}
+
+# change_module COMMAND...: unloads the module, and lets that command load another one. All machines must be off.
+change_module() {
+	rm -f /sys/fs/bpf/dst/*
+	timeout 60 sh -c 'until rmmod dstblk; do sleep 1; done'
+	"$@"
+	echo 1 > /sys/kernel/debug/dst/machines
+}
+
 # mount_secret FOLDER [HELM-OPTION...]: applies the chart's Secret, and swaps it in as a kubelet does
 mount_secret() {
 	local new name value

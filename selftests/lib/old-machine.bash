@@ -9,13 +9,12 @@ hosts() {
 }
 
 # _programs: prints the paths that differ between the releases
-_programs() { echo /usr/sbin/dstctl /usr/lib/dst "$(readlink -f "$(ldd /usr/sbin/dstctl | awk '/libdstbpf/ { print $3 }')")"; }
+_programs() { echo /usr/sbin/dstctl /usr/lib/dst /usr/lib/*/libdstbpf.so.1; }
 
 # install_old MACHINE: also its sshd runs 1.0 from now on. upgrade MACHINE: undoes that
 install_old() {
 	local path
 	for path in $(_programs); do inside "$1" mount --bind "/x/old/root$path" "$path" || return; done
-	# Both releases may have the same number, but 1.0 lacks this command.
-	dstctl cluster --help > /dev/null && ! inside "$1" dstctl cluster --help &> /dev/null
+	[[ $(inside "$1" dstctl --version) == *' 1.0.0'* ]]
 }
 upgrade() { local path; for path in $(_programs); do inside "$1" umount --lazy "$path" || return; done; }

@@ -42,6 +42,7 @@ const (
 var (
 	machines     = []string{"n1", "n2", "n3", "n4", "n5"}
 	volumeFormat = "1.0"
+	driver       = today.driver
 	ctx          = context.Background()
 	kube         client.Client
 	processes    = map[string]*exec.Cmd{}
@@ -75,14 +76,14 @@ func start(name string) {
 	if processes[name] != nil {
 		return
 	}
-	cmd, role := exec.Command("dst-csi", "controller", "--deployment=dst-controller", "--metrics=127.0.0.1:9475",
+	cmd, role := exec.Command(driver, "controller", "--deployment=dst-controller", "--metrics=127.0.0.1:9475",
 		"--rebuild-after="+rebuildAfter.String(), "--format="+volumeFormat, "--secret=dst-key"), controller
 	if name != controller {
-		cmd, role = exec.Command("nsenter", "-t", pidOf(name), "-m", "-u", "-n", "dst-csi", "agent", "--machine="+name, "--metrics=:9473",
+		cmd, role = exec.Command("nsenter", "-t", pidOf(name), "-m", "-u", "-n", driver, "agent", "--machine="+name, "--metrics=:9473",
 			"--secret="+run+"secret"), "agent"
 	}
 	cmd.Args = append(cmd.Args, "--socket="+socket(name))
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+run+role+".json")
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+run+role+".json", "PATH="+run+"image:"+os.Getenv("PATH"), "LD_LIBRARY_PATH="+run+"image")
 	logFile, _ := os.OpenFile(run+name+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	defer logFile.Close()
 	cmd.Stdout, cmd.Stderr = logFile, logFile
