@@ -101,7 +101,9 @@ func (e *upgrade) changeDriver(r release) {
 // changeTools drains each machine in turn, and reboots it with other programs.
 func (e *upgrade) changeTools(r release) {
 	for i, name := range machines {
-		e.drain(name, "")
+		if name != "n5" { // it has no pool, so nothing guards it
+			e.drain(name, "")
+		}
 		for _, w := range e.workloads {
 			if w.machine == name {
 				e.evict(w)
