@@ -8,7 +8,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/machines
 load ../lib/pools
-export BATS_TEST_TIMEOUT=600
+export BATS_TEST_TIMEOUT=1500
 
 # shows MACHINE FILTER: the filter of jq is true for v there
 shows() { on "$1" volume show v --json | jq -e "$2"; }
@@ -26,8 +26,20 @@ rot() { raw=1 spoil "$(on "$1" pool show v --json | jq -r ".copies[0].device")" 
 	retry 30 shows b .checksums
 }
 
+# as_of_first_release PRIMARY MACHINE...: v of 134M has the copies that DST 1.0 would have made
+as_of_first_release() {
+	local m
+	on "$1" volume set v --checksums off
+	for m; do on "$m" copy shrink "$(copy_of "$m")" --size 136M; done
+	crash "$@"
+	restore "$@"
+	becomes "$1" primary
+	on "$1" volume set v --checksums on
+	tells "$1" 'lacks 1 MiB for the checksums'
+}
+is_protected() { retry 60 shows a '([.nodes[].checksums_lack] | add) == 0 and .checksums_done == .checksums_total'; }
+
 @test "a copy has room for its checksums after a growth and a shrink, and gets it by the advice" {
-	local copy
 	pools a
 	on a volume create v --size 130M --on a
 	fill a
@@ -35,18 +47,35 @@ rot() { raw=1 spoil "$(on "$1" pool show v --json | jq -r ".copies[0].device")" 
 	shows a '.nodes[0].checksums_lack == 0'
 	on a volume resize v --size 134M --shrink --accept-data-loss
 	shows a '.nodes[0].checksums_lack == 0'
-	copy=$(copy_of a)
-	refused 'may have data beyond' on a copy shrink "$copy" --size 136M
-	# DST 1.0 has made copies of that size.
-	on a volume set v --checksums off
-	on a copy shrink "$copy" --size 136M
-	crash a
-	restore a
-	on a volume set v --checksums on
-	tells a 'lacks 1 MiB for the checksums'
+	refused 'may have data beyond' on a copy shrink "$(copy_of a)" --size 136M
+	as_of_first_release a
 	# shellcheck disable=SC2046 # the words of a command
 	inside a $(on a status v --json | jq -r '.[0].problems[0].commands[0]')
-	retry 60 shows a '.nodes[0].checksums_lack == 0 and .checksums_done == .checksums_total'
+	is_protected
+	intact a
+}
+
+# bats test_tags=slow
+@test "the timer makes room for the checksums of a volume of 1.0, and tries again later if a pool is full" {
+	local room
+	pools a b
+	on a volume create v --size 130M --on a,b
+	fill a
+	on a volume resize v --size 134M
+	as_of_first_release a b
+	retry 60 shows a '.health == "healthy"'
+	room=$(on b pool show --json | jq .pool.free)
+	on b copy create filler --uuid "$(< /proc/sys/kernel/random/uuid)" --size $((room >> 20))M
+	run -0 tick a
+	[[ $output == *room* ]]
+	tells a 'lacks 1 MiB for the checksums'
+	run -0 tick a
+	equal "output of the next run" "$output" ""
+	on b copy remove "$(on b pool show --json | jq -r '.copies[].name | select(startswith("filler"))')" --accept-data-loss
+	sleep 601
+	tick a
+	is_protected
+	shows a ".size == $((134 << 20))"
 	intact a
 }
 

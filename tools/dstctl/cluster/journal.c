@@ -44,6 +44,11 @@ void note_refusal(json_t *memory, const char *uuid, const char *pool)
 			    json_integer(now_ms()));
 }
 
+bool was_refused(const json_t *memory, const char *uuid, const char *pool)
+{
+	return json_object_get(json_object_get(memory, "refusals"), textf("%s/%s", uuid, pool));
+}
+
 /* Gives "healing" and "healing_waits" to each primary of the status that is not healthy. */
 void add_healing(json_t *volumes)
 {

@@ -16,6 +16,7 @@
 json_t *memory_load(void);
 void memory_store(const json_t *memory);
 void note_refusal(json_t *memory, const char *uuid, const char *pool);
+bool was_refused(const json_t *memory, const char *uuid, const char *pool);
 void add_healing(json_t *volumes);
 
 /*

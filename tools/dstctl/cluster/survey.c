@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "cluster/journal.h"
 #include "cluster/view.h"
 
 #define LOCK_NAME	"dst-moves"
@@ -77,12 +78,6 @@ static json_t *index_by(const json_t *array, const char *key)
 	return index;
 }
 
-static bool was_refused(const json_t *memory, const char *uuid, const struct machine *machine)
-{
-	return json_object_get(json_object_get(memory, "refusals"),
-			       textf("%s/%s", uuid, machine->pool));
-}
-
 /* Tells each volume what one machine has of it. */
 static void mark_machine(struct survey *s, int machine, const json_t *memory)
 {
@@ -112,7 +107,7 @@ static void mark_machine(struct survey *s, int machine, const json_t *memory)
 			v->marks[machine] |= MARK_SERVICES;
 		if (json_flag(there, "client"))
 			v->marks[machine] |= MARK_CLIENT;
-		if (was_refused(memory, uuid, m))
+		if (was_refused(memory, uuid, m->pool))
 			v->marks[machine] |= MARK_REFUSED;
 		if (json_is(copy, "uuid", uuid) && !json_is(copy, "owner", HOST_OWNER))
 			v->heals = false;

@@ -39,6 +39,7 @@ int copy_adopt(struct context *ctx);
 int copy_abandon(struct context *ctx);
 int pooled_create(struct context *ctx);
 int pooled_resize(struct context *ctx);
+void make_room_for_checksums(const struct context *ctx);
 int pooled_replace(struct context *ctx);
 int pooled_remove(struct context *ctx);
 int pooled_rename(const struct context *ctx);

@@ -138,8 +138,8 @@ int machine_sync(struct context *ctx)
 	static struct cluster cluster;
 	const struct machine *m;
 	struct file_error error;
+	bool worked, is_healing;
 	json_t *notes, *note;
-	bool worked;
 	int status;
 	size_t i;
 
@@ -154,7 +154,10 @@ int machine_sync(struct context *ctx)
 		if (!module_is_loaded())
 			return status;
 		run_schedules(ctx);
-		return tend_snapshots(ctx, !heal_volumes(ctx, running_status)) || status;
+		is_healing = heal_volumes(ctx, running_status);
+		if (!is_healing)
+			make_room_for_checksums(ctx);
+		return tend_snapshots(ctx, !is_healing) || status;
 	}
 	if (cluster_reach(&cluster, machines_in(ctx, "on")) || sync_all(&cluster, &worked))
 		return EXIT_REFUSED;

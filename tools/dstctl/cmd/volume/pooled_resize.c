@@ -2,8 +2,14 @@
 /*
  * dstctl volume resize, for a volume in pools: enlarges the copies, resizes the volume, and gives
  * back to the pools what the copies no longer need. A machine that is away does its part later.
+ * The timer does the same for a volume whose copies lack room for their checksums.
  */
+#include <unistd.h>
+
+#include "cluster/journal.h"
 #include "cmd/pooled.h"
+
+#define FOR_CHECKSUMS	"checksums" /* in place of a pool, among the refusals of the journal */
 
 static bool has_data(const struct pooled *vol, const struct machine *machine)
 {
@@ -164,4 +170,61 @@ int pooled_resize(struct context *ctx)
 					    number_json(size), "dry_run", dry_run));
 	printf("%s: %s%s\n", vol.name, dry_run ? "would have " : "", sized(size));
 	return 0;
+}
+
+static bool lacks_room_for_checksums(const json_t *status)
+{
+	const json_t *node;
+	size_t i;
+
+	for_each_node(status, i, node)
+		if (json_number(node, "checksums_lack") &&
+		    is_pool_address(json_text(node, "where"), json_text(status, "uuid")))
+			return true;
+	return false;
+}
+
+static int keep_size(void *ctx, json_t *job)
+{
+	static struct pooled vol;
+	int status = open_job(&vol, ctx, job) || pooled_open(&vol, vol.ctx, NULL) ||
+		     check_runs(&vol) || pooled_find_copy(&vol) ||
+		     resize(&vol, json_number(vol.volume, "size"));
+
+	if (!status)
+		printf("%s: its copies have grown, to make room for the checksums\n", vol.name);
+	cluster_close(&vol.cluster);
+	return status;
+}
+
+/*
+ * DST 1.0 has left no room for checksums in the copies of a volume with small extents. A failure is
+ * no error: the status tells what is lacking, and the next try comes when a refusal expires.
+ */
+void make_room_for_checksums(const struct context *ctx)
+{
+	json_t *volumes = kept(running_status(ctx, NULL)), *jobs = kept(json_array());
+	struct context plain = *ctx;
+	struct crew crew = { .work = keep_size, .arg = &plain };
+	int lock = lock_file("healing", false);
+	json_t *memory, *status;
+	const char *uuid;
+	size_t i;
+
+	if (lock < 0)
+		return;
+	memory = kept(memory_load());
+	json_array_foreach(volumes, i, status) {
+		uuid = json_text(status, "uuid");
+		if (!is_pooled_primary(status) || !json_is(status, "health", "healthy") ||
+		    !lacks_room_for_checksums(status) || was_refused(memory, uuid, FOR_CHECKSUMS))
+			continue;
+		note_refusal(memory, uuid, FOR_CHECKSUMS);
+		json_array_append_new(jobs, json_pack("{s:s, s:s}", "name",
+						      json_text(status, "name"), "uuid", uuid));
+	}
+	memory_store(memory);
+	close(lock);
+	plain.nopts = 0;
+	crew_run(&crew, jobs);
 }
