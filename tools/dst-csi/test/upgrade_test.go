@@ -71,12 +71,22 @@ func (e *upgrade) takeSnapshots() {
 	}
 }
 
+// hasTwins returns true if a machine has its copy of a snapshot from another one, which still has it.
+func (e *upgrade) hasTwins(source *csi.VolumeContentSource) bool {
+	return e.sh(`kubectl get dstsnapshot %s -o json | jq '.status | [.parts[.attempt.holders[]].node] | length > (unique | length)'`,
+		source.GetSnapshot().GetSnapshotId()) == "true"
+}
+
 // restoreSnapshots makes a claim of each snapshot, reads it, and deletes it.
 func (e *upgrade) restoreSnapshots(name string) {
 	n := 0
 	for source, records := range e.snapshots {
 		n++
-		clone := e.use(e.provision(claim{name: fmt.Sprint(name, n), source: source}), "n5")
+		c := claim{name: fmt.Sprint(name, n), source: source}
+		if driver == first.driver && e.hasTwins(source) {
+			c.copies = 1 // as upgrades.md says under "Go back"
+		}
+		clone := e.use(e.provision(c), "n5")
 		e.has(clone, records)
 		e.shows(clone.claim, "healthy", 2*time.Minute)
 		clone.leave(e.test)
