@@ -191,7 +191,7 @@ static int keep_size(void *ctx, json_t *job)
 		     check_runs(&vol) || pooled_find_copy(&vol) ||
 		     resize(&vol, json_number(vol.volume, "size"));
 
-	if (!status)
+	if (!status && !vol.ctx->json)
 		printf("%s: its copies have grown, to make room for the checksums\n", vol.name);
 	cluster_close(&vol.cluster);
 	return status;
