@@ -11,7 +11,7 @@
 /*
  * An object. "nodes" has "lost_ms" and "relapsed" for the uuid of each node that is not in sync.
  * "volumes" has what the status says, for each uuid. "refusals" has the time of each failed move,
- * by VOLUME-UUID/POOL. "time" is that of the last round.
+ * by VOLUME-UUID/POOL, and of each try to make room for checksums. "time" is that of the last run.
  */
 json_t *memory_load(void);
 void memory_store(const json_t *memory);
