@@ -146,11 +146,18 @@ static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	return err;
 }
 
-/* With z->fit, the size of the data area follows from that of the volume. */
+/*
+ * The pools of DST 1.0 give a disk exactly a slot for each extent, and nothing for the sums. So with
+ * z->fit, a disk of that size has all these slots. A smaller one keeps the room for its sums.
+ */
 static u64 room_on(const struct resize *z, const struct dstb_node *node)
 {
-	return dstb_node_safe_capacity(&node->set->map.geo, READ_ONCE(node->ep->disk.size),
-				       z->fit || (z->capacity && !z->c.vol->sums.on));
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u64 size = READ_ONCE(node->ep->disk.size), most = dstb_node_safe_capacity(geo, size, true);
+
+	if (z->fit && most >> geo->shift >= dstb_geometry_extents(geo, z->capacity))
+		return most;
+	return dstb_node_safe_capacity(geo, size, z->capacity && !z->c.vol->sums.on);
 }
 
 /*

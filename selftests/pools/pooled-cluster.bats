@@ -148,6 +148,7 @@ copies_each() { on "$1" machine list --json | jq -r '[.volumes[].copies[]] | gro
 		on a volume create v --size 280M --on a,b,w,c,d --policy spread $options
 		fill a
 		on a volume resize v --size 300M
+		equal "lack of room for checksums" "$(on a volume show v --json | jq '[.nodes[].checksums_lack] | add')" 0
 		[[ $options == *spare=0 ]] || equal room "$(on a volume show v --json | jq .room_to_heal)" true
 		on a node remove v 4
 		on a node add v --on d
