@@ -4,12 +4,14 @@
  * back to the pools what the copies no longer need. A machine that is away does its part later.
  * The timer does the same for a volume whose copies lack room for their checksums.
  */
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cluster/journal.h"
 #include "cmd/pooled.h"
 
 #define FOR_CHECKSUMS	"checksums" /* in place of a pool, among the refusals of the journal */
+#define VOLUMES_A_RUN	4	/* healing waits for them */
 
 static bool has_data(const struct pooled *vol, const struct machine *machine)
 {
@@ -29,12 +31,21 @@ static bool is_in_service(const struct pooled *vol, const struct machine *machin
 						  json_text(node_on(vol, machine), "state"));
 }
 
-static int check_machines(struct pooled *vol, uint64_t disk_size)
+/* A node may have more slots than its share, and all of them need room for their checksums. */
+static uint64_t disk_size_on(const struct pooled *vol, const struct machine *machine, uint64_t size)
+{
+	uint64_t has = size < json_number(vol->volume, "size") ? 0 :
+		       json_number(node_on(vol, machine), "size");
+
+	return disk_size_of(vol, MAX(has, slots_for(vol->volume, size, 0)));
+}
+
+static int check_machines(struct pooled *vol, uint64_t size)
 {
 	const struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (can_grow(vol, m) && check_fits(vol, m, disk_size))
+		if (can_grow(vol, m) && check_fits(vol, m, disk_size_on(vol, m, size)))
 			return EXIT_REFUSED;
 	return 0;
 }
@@ -73,15 +84,15 @@ static int note_absent(struct pooled *vol)
 }
 
 /* Enlarges either the copies that are in service, or the others. */
-static int grow_copies(struct pooled *vol, uint64_t disk_size, bool in_service)
+static int grow_copies(struct pooled *vol, uint64_t size, bool in_service)
 {
 	struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		if (can_grow(vol, m) && is_in_service(vol, m) == in_service &&
-		    json_number(copy_on(vol, m), "size") < disk_size)
+		    json_number(copy_on(vol, m), "size") < disk_size_on(vol, m, size))
 			machine_ask(m, WORDS("copy", "grow", vol->copy, "--size",
-					     number_word(disk_size)));
+					     number_word(disk_size_on(vol, m, size))));
 	return cluster_wait(&vol->cluster);
 }
 
@@ -125,7 +136,6 @@ static int await_devices(struct pooled *vol, uint64_t size)
 
 static int resize(struct pooled *vol, uint64_t size)
 {
-	uint64_t disk = disk_size_of(vol, slots_for(vol->volume, size, 0));
 	uint64_t now = json_number(vol->volume, "size");
 	int status;
 
@@ -133,7 +143,7 @@ static int resize(struct pooled *vol, uint64_t size)
 		return refuse("volume %s can't grow beyond %s, its --max-size. %s", vol->name,
 			      sized(json_number(vol->volume, "max_size")),
 			      "Copy its data to a new, larger volume");
-	if (check_machines(vol, disk))
+	if (check_machines(vol, size))
 		return EXIT_REFUSED;
 	/* The primary explains what a smaller size needs, and changes nothing. */
 	if (option(vol->ctx, "dry-run") || (size < now && !option(vol->ctx, "shrink")))
@@ -141,8 +151,8 @@ static int resize(struct pooled *vol, uint64_t size)
 	if (await_given_up(vol) || note_absent(vol))
 		return EXIT_REFUSED;
 	/* If a copy that is out of service can't grow now, its note enlarges it later. */
-	grow_copies(vol, disk, false);
-	status = grow_copies(vol, disk, true) || resize_on_primary(vol, size);
+	grow_copies(vol, size, false);
+	status = grow_copies(vol, size, true) || resize_on_primary(vol, size);
 	if (status || size <= now)
 		status |= shrink_copies(vol);
 	return status || await_devices(vol, size);
@@ -172,14 +182,29 @@ int pooled_resize(struct context *ctx)
 	return 0;
 }
 
-static bool lacks_room_for_checksums(const json_t *status)
+/* Returns true if a copy lacks room for its checksums, and a resize would disturb nothing. */
+static bool is_due(const json_t *volume)
 {
 	const json_t *node;
+	bool lacks = false;
 	size_t i;
 
-	for_each_node(status, i, node)
-		if (json_number(node, "checksums_lack") &&
-		    is_pool_address(json_text(node, "where"), json_text(status, "uuid")))
+	for_each_node(volume, i, node) {
+		if (!has_word(WORDS("in-sync", "write-behind"), json_text(node, "state")))
+			return false;
+		lacks |= json_number(node, "checksums_lack") &&
+			 is_pool_address(json_text(node, "where"), json_text(volume, "uuid"));
+	}
+	return lacks && !is_moving(volume);
+}
+
+/* Returns true for a clone that only serves to read or to write a snapshot. */
+static bool is_short_lived(struct pooled *vol)
+{
+	const struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (is_temporary_clone(copy_on(vol, m)) || *json_text(copy_on(vol, m), "rollback"))
 			return true;
 	return false;
 }
@@ -188,36 +213,40 @@ static int keep_size(void *ctx, json_t *job)
 {
 	static struct pooled vol;
 	int status = open_job(&vol, ctx, job) || pooled_open(&vol, vol.ctx, NULL) ||
-		     check_runs(&vol) || pooled_find_copy(&vol) ||
-		     resize(&vol, json_number(vol.volume, "size"));
+		     check_runs(&vol) || pooled_find_copy(&vol);
 
-	if (!status && !vol.ctx->json)
-		printf("%s: its copies have grown, to make room for the checksums\n", vol.name);
+	if (!status && is_due(vol.volume) && !is_short_lived(&vol)) {
+		status = resize(&vol, json_number(vol.volume, "size"));
+		if (!status && !vol.ctx->json)
+			printf("%s: its copies have grown, to make room for checksums\n", vol.name);
+	}
 	cluster_close(&vol.cluster);
 	return status;
 }
 
 /*
  * DST 1.0 has left no room for checksums in the copies of a volume with small extents. A failure is
- * no error: the status tells what is lacking, and the next try comes when a refusal expires.
+ * no error: the status tells what is lacking, and the next try comes when a refusal expires. Each
+ * run begins with another volume, so that those which fail do not hold up the rest.
  */
 void make_room_for_checksums(const struct context *ctx)
 {
 	json_t *volumes = kept(running_status(ctx, NULL)), *jobs = kept(json_array());
+	size_t nr = json_array_size(volumes), first = (size_t)now_ms(), i;
 	struct context plain = *ctx;
 	struct crew crew = { .work = keep_size, .arg = &plain };
 	int lock = lock_file("healing", false);
 	json_t *memory, *status;
 	const char *uuid;
-	size_t i;
 
 	if (lock < 0)
 		return;
 	memory = kept(memory_load());
-	json_array_foreach(volumes, i, status) {
+	for (i = 0; i < nr && json_array_size(jobs) < VOLUMES_A_RUN; i++) {
+		status = json_array_get(volumes, (first + i) % nr);
 		uuid = json_text(status, "uuid");
-		if (!is_pooled_primary(status) || !json_is(status, "health", "healthy") ||
-		    !lacks_room_for_checksums(status) || was_refused(memory, uuid, FOR_CHECKSUMS))
+		if (!is_pooled_primary(status) || !is_due(status) ||
+		    was_refused(memory, uuid, FOR_CHECKSUMS))
 			continue;
 		note_refusal(memory, uuid, FOR_CHECKSUMS);
 		json_array_append_new(jobs, json_pack("{s:s, s:s}", "name",
