@@ -251,7 +251,10 @@ int await_removal(struct pooled *vol, const json_t *node)
 		if (reopen(vol))
 			return EXIT_REFUSED;
 	} while (is_moving(vol->volume) && !await_news(vol, LOOK_MS, true, NULL));
-	if (is_moving(vol->volume))
+	/* The removal may have ended just after reopen() has tried to delete the old copy. */
+	if (is_moving(vol->volume) ||
+	    (json_array_size(pending_pools(&vol->cluster, NOTE_DEPARTURE, vol->uuid)) &&
+	     reopen(vol)))
 		return EXIT_REFUSED;
 	if (json_node(vol->volume, json_number(node, "index")))
 		return refuse("the removal of node %s was cancelled", number_of(node));
