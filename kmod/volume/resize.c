@@ -147,8 +147,8 @@ static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 }
 
 /*
- * The pools of DST 1.0 give a disk exactly a slot for each extent, and nothing for the sums. So with
- * z->fit, a disk of that size has all these slots. A smaller one keeps the room for its sums.
+ * The pools of DST 1.0 size a disk for one slot per extent, without room for the sums. So with
+ * z->fit, a disk of that size gets all these slots. A smaller one keeps the room for its sums.
  */
 static u64 room_on(const struct resize *z, const struct dstb_node *node)
 {
