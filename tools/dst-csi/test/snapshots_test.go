@@ -94,8 +94,9 @@ func TestSnapshotIsMended(t *testing.T) {
 		e.sh("on %s dstctl snapshot scrub", holder)
 		return damage()
 	}
+	// Other tests leave disks with groups of the same name.
 	e.sh(`on %s env DM_DISABLE_UDEV=1 sh -ec 'snapshot=$(dstctl pool show --json | jq .snapshots[0])
-		lv=$(echo $snapshot | jq -r .device[5:]) offset=$(echo $snapshot | jq -r .data_offset)
+		lv="--devices $(cat /var/tmp/machines/%[1]s.disk) $(echo $snapshot | jq -r .device[5:])" offset=$(echo $snapshot | jq -r .data_offset)
 		lvchange -prw $lv; lvchange -ay -K $lv
 		dd if=/dev/urandom of=$(lvs --noheadings -o lv_dm_path $lv | xargs) bs=1M seek=${offset}B count=1 oflag=direct conv=nocreat
 		lvchange -an $lv; lvchange -pr $lv'`, holder)
