@@ -83,8 +83,8 @@ static int lock_name(const char *volume)
 		if (errno != EWOULDBLOCK || now_ms() > end) {
 			reply(EXIT_REFUSED, NULL,
 			      textf("can't lock volume %s: %s", volume,
-				    errno == EWOULDBLOCK ? "another command still works on it" :
-							   strerror(errno)));
+				    errno != EWOULDBLOCK ? strerror(errno) :
+				    "another command or the timer works on it. Try again later"));
 			return -1;
 		}
 		lines_send(STDOUT_FILENO, NULL);
