@@ -80,6 +80,28 @@ used() { on "$1" pool show --json | jq .pool.used; }
 	all_well a c
 }
 
+# Guards against: each run of the timer holds up the writes for a base that comes too late, and then has no time left to copy.
+# bats test_tags=slow
+@test "a snapshot follows although LVM is too slow for the quiesce, and for a run of the timer" {
+	warning_allow 'copies have this snapshot'
+	pools a b
+	on a volume create v --size 8M --on a,b
+	on a machine add b
+	fill a
+	isolate b
+	sleep 20
+	keep one
+	change 3
+	reconnect b
+	all_well a
+	background flock -s /run/lock/lvm/V_dst_b sleep 70
+	tick a
+	dmesg | grep 'so its quiesce ends'
+	equal list "$(listed a)" one:a,b
+	has b one
+	all_well a b
+}
+
 # bats test_tags=slow
 @test "the scrub finds damage in a snapshot, reads shared blocks once, and each copy is mended from the other" {
 	local m

@@ -409,7 +409,7 @@ int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, 
 	json_t *done = kept(json_object()), *skipped = kept(json_array());
 	size_t count = kept_count();
 	static struct keeper k;
-	bool changed = true;
+	bool changed = true, lacked_base;
 	int64_t pass_end;
 	int status = 0;
 
@@ -425,9 +425,11 @@ int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, 
 		/* Even if the machines answer slowly, each pass takes a step. */
 		while (!status && changed) {
 			changed = false;
+			lacked_base = k.lacks_base;
 			status = take_step(&k, &changed) || cluster_lock(&k.base.vol.cluster, "");
 			usleep(changed ? YIELD_MS * 1000 : 0);
-			if (now_ms() >= pass_end)
+			/* A base that has failed is no step: the next run would try it again. */
+			if (now_ms() >= pass_end && k.lacks_base == lacked_base)
 				break;
 		}
 		cluster_close(&k.base.vol.cluster);
