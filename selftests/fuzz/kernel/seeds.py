@@ -121,13 +121,15 @@ NUMBERS = {command["name"].removeprefix("volume-"): number for number, _, comman
 PATIENT, WAIT = 0x0E, 0xF0
 # What the script "fixture" has, and a little that it lacks.
 VALUES = {
-    "volume.name": "v v v p w w s new", "export.name": "e g new", "volume": "v p w", "new-name": "new v", "policy": "mirror mirror spread",
+    "volume.name": "v v v p w w s u u new", "export.name": "e g new", "volume": "v p w", "new-name": "new v", "policy": "mirror mirror spread",
     "param.name": "copies data parity min_copies", "param.value": [1, 2, 3], "export": "e g", "index": [0, 1, 2, 3], "transport": [0],
     "path": "/dev/sim8 /dev/sim10 /dev/sim8 /dev/sim10 /dev/sim7 /dev/sim9 /dev/dst0", "size": [2 << 20, 4 << 20, 1 << 30, 1 << 62],
     "sockaddr": [struct.pack("<H", socket.AF_INET) + struct.pack(">HI8x", port, 0x7F000001) for port in (7700, 7700, 7702)],
     "prefix": [bytes(10) + b"\xff\xff\x7f\0\0\1"], "prefix-len": [128], "right": [1, 2], "key.name": "k new", "secrets": [bytes(n) for n in (32, 64, 256)],
+    "ticket": [0, 1, 2], "naming": [0, 1, 2], "writer": "here there",
     "block-size": [512, 4096], "sector": [0, 8, 4095], "nr-sectors": [8], "absent": [bytes([n]).ljust(32, b"\0") for n in (1, 2)],
 }
+NEEDED = ("policy", "node", "path", "listen", "allow", "sector", "secrets", "ticket", "naming")
 # A nest has the attributes of one of these lines, and perhaps others.
 NESTS = {"node": ["index", "index", "path", "path", "index path", "addr export", "export"], "addr": ["transport sockaddr", "transport sockaddr key"], "param": ["name value"],
          "rule": ["right prefix prefix-len", "right prefix prefix-len", "right name"], "trial-node": ["size weight"]}
@@ -165,7 +167,7 @@ def attributes(group, names, others, more):
 
 def request(number, mode, command):
     known = command[mode].get("request", {}).get("attributes", [])
-    names = known[:1] + [name for name in ("policy", "node", "path", "listen", "allow", "sector", "secrets") if name in known[1:] and pick(0, 1, 1, 1)]
+    names = known[:1] + [name for name in NEEDED if name in known[1:] and pick(0, 1, 1, 1)]
     return step(number, mode == "dump", attributes(command["attribute-set"], names, known[1:], 0.5))
 
 
@@ -179,12 +181,17 @@ STORIES = [
     "create mirror 13 14, quiesce, resume, scrub, rebalance, upgrade, node-set zoned",
     "create spread 13 14 15, write, stop, assemble force-quorum accept-data-loss 13, clear",
 ]
+# This machine becomes the writer of the guest's disk, and another one follows it.
+GUEST_STORY = "ticket ticket=1, writer ticket=1 naming=0, write, writer ticket=2 naming=1, writer ticket=1 naming=2, write, ticket"
 
 
 def word_attribute(word):
     volume, node = SETS["volume"], SETS["node"]
     if word in volume:
         return attribute(volume[word], b"")
+    if "=" in word:
+        name, number = word.split("=")
+        return attribute(volume[name], int(number).to_bytes(int(volume[name]["type"][1:]) // 8, "little"))
     if word == "zoned":
         return attribute(volume["node"], attribute(node["index"], bytes(4)) + attribute(node["zone"], struct.pack("<I", 1)))
     if word.startswith("export:"):
@@ -205,6 +212,7 @@ def opening():
     trial, node = SETS["trial"], SETS["trial-node"]
     disk = attribute(trial["node"], attribute(node["size"], struct.pack("<Q", 1 << 62)))
     return (story("quiesce, resume, demote force, promote", b"v") + story("attach export:g", b"s") +
+            story(GUEST_STORY, b"u") + story("export-suspend, export-resume", b"e") +
             step(NUMBERS["policy-try"], PATIENT, attribute(trial["policy"], b"mirror\0") + 2 * disk))
 
 
@@ -218,5 +226,6 @@ for seed in range(800 if subject == "netlink" else 400):
 if subject == "netlink":
     for number, text in enumerate(STORIES):
         Path(folder, f"story{number}").write_bytes(story(f"stop force, {text}"))
+    Path(folder, "guest").write_bytes(story(GUEST_STORY, b"u"))
     Path(f"{folder}.opening").write_bytes(opening())
     print(*sorted({f"{number} {command['name']}" for number, _, command in COMMANDS}), sep="\n")
