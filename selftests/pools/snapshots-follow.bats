@@ -80,7 +80,7 @@ used() { on "$1" pool show --json | jq .pool.used; }
 	all_well a c
 }
 
-# Guards against: each run of the timer holds up the writes for a base that comes too late, and then has no time left to copy.
+# Guards against: each run of the timer spends its time on a temporary snapshot that misses its quiesce, and so never copies.
 # bats test_tags=slow
 @test "a snapshot follows although LVM is too slow for the quiesce, and for a run of the timer" {
 	warning_allow 'copies have this snapshot'

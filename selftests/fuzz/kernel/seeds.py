@@ -129,6 +129,7 @@ VALUES = {
     "ticket": [0, 1, 2], "naming": [0, 1, 2], "writer": "here there",
     "block-size": [512, 4096], "sector": [0, 8, 4095], "nr-sectors": [8], "absent": [bytes([n]).ljust(32, b"\0") for n in (1, 2)],
 }
+# Most requests have these attributes, if their command takes them.
 NEEDED = ("policy", "node", "path", "listen", "allow", "sector", "secrets", "ticket", "naming")
 # A nest has the attributes of one of these lines, and perhaps others.
 NESTS = {"node": ["index", "index", "path", "path", "index path", "addr export", "export"], "addr": ["transport sockaddr", "transport sockaddr key"], "param": ["name value"],

@@ -428,7 +428,7 @@ int keep_snapshots(const struct context *ctx, const json_t *job, bool is_order, 
 			lacked_base = k.lacks_base;
 			status = take_step(&k, &changed) || cluster_lock(&k.base.vol.cluster, "");
 			usleep(changed ? YIELD_MS * 1000 : 0);
-			/* A base that has failed is no step: the next run would try it again. */
+			/* Go on after a failed base. The next run would only fail at it again. */
 			if (now_ms() >= pass_end && k.lacks_base == lacked_base)
 				break;
 		}
