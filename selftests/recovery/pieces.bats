@@ -33,6 +33,19 @@ lacks() { equal "KiB that node $1 lacks" $(($(node_field v "$1" dirty) >> 10)) "
 	(($(sectors_written /dev/sim1) - before < 1024))
 }
 
+# The runs cover two pieces, a row of 16 with its neighbours, and the border of two regions.
+@test "a copy gets all pieces of a longer write" {
+	local run file
+	made pair --checksums off
+	leaves
+	for run in 3+2 300+40 1020+8; do
+		for file in /dev/dst/v "$old"; do
+			dd if="$new" of="$file" bs=$((${run#*+} * 4))k {skip,seek}=$((${run%+*} * 4096))B count=1 oflag=direct conv=notrunc status=none
+		done
+	done
+	comes_back
+}
+
 @test "the progress counts what was copied, also if writes add to what a copy lacks" {
 	made pair
 	dstctl volume set v --resync-limit 64k
