@@ -279,3 +279,21 @@ begin_slowly() {
 	becomes w primary
 	intact w
 }
+
+# bats test_tags=slow
+@test "a rebuilt node keeps its zone only on a machine of the same zone" {
+	zones() { on a volume show v --json | jq -c '[.nodes[] | select(.witness | not).zone] | sort'; }
+	warning_allow 'learns of this'
+	cluster c d
+	on a node set v 0 --zone 1
+	on a node set v 1 --zone 2
+	on a machine set b c --zone south
+	on a machine set d --maintenance on
+	lose b
+	tick a a
+	equal "zones beside c" "$(places a) $(zones)" 'a,c/w [1,2]'
+	on a machine set d --maintenance off
+	lose c
+	tick a a
+	equal "zones beside d" "$(places a) $(zones)" 'a,d/w [0,1]'
+}

@@ -149,6 +149,16 @@ static int report_refusal(struct loop *l)
 	return 0;
 }
 
+/* The zone of a node says where it is. DST knows that only from the zones of the machines. */
+static bool stays_in_zone(const struct loop *l)
+{
+	int from = l->volume.nodes[l->volume.move.node].machine, to = l->volume.move.to;
+	const char *zone = l->view.machines[to].zone;
+
+	return from == to ||
+	       (from != NO_INDEX && *zone && !strcmp(zone, l->view.machines[from].zone));
+}
+
 static int add_successor(struct loop *l)
 {
 	struct pooled *vol = l->vol;
@@ -159,6 +169,7 @@ static int add_successor(struct loop *l)
 		move.tag = json_string_value(json_object_get(l->entry, "tag"));
 	} else {
 		move.like = move.old;
+		move.same_zone = stays_in_zone(l);
 		move.old = l->volume.move.in_place ? move.old : NULL;
 		if (l->volume.has_services && !move.witness && !machine_has_services(move.to))
 			move.tag = NEEDS_SERVICES "=yes";

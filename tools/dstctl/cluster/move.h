@@ -13,7 +13,8 @@
  * @vol:	the volume
  * @to:		the machine of the new node
  * @old:	the node that the new one replaces, or NULL
- * @like:	a node whose zone and weight the new one gets, or NULL
+ * @like:	a node whose weight the new one gets, or NULL
+ * @same_zone:	it also gets the zone of @like
  * @witness:	the new node has no data
  * @async:	the new node is at another site than the primary
  * @returns:	the primary will move to that site
@@ -24,6 +25,7 @@ struct move {
 	struct machine *to;
 	const json_t *old;
 	const json_t *like;
+	bool same_zone;
 	bool witness;
 	bool async;
 	bool returns;

@@ -320,7 +320,7 @@ static int add_node(const struct move *move)
 		place = textf("%s,zone=%ju", place, move->async ? !zone : zone);
 	else if (move->like && !move->witness)
 		place = textf("%s,zone=%ju,weight=%ju", place,
-			      (uintmax_t)json_number(move->like, "zone"),
+			      (uintmax_t)(move->same_zone ? json_number(move->like, "zone") : 0),
 			      (uintmax_t)json_number(move->like, "weight"));
 	if (!on_primary(vol, WORDS("node", "add", vol->name, place, "--overwrite",
 				   move->witness ? "--witness" : NULL)))
