@@ -65,7 +65,7 @@ static void show_members(const struct dst_volume_info *info)
 	else if (info->least_copies < 2)
 		print_field("without a node", "requests wait until it is back");
 	else
-		print_field("without a node", "requests wait %u.%01u s",
+		print_field("without a node", "requests wait up to %u.%01u s",
 			    info->grace_ms / 1000, info->grace_ms / 100 % 10);
 	if (info->region_size) {
 		print_field("region size", "%s", size_text(info->region_size, size));
