@@ -193,3 +193,14 @@ for count in itertools.count(1):
 	equal list "$(listed a)" "mine:a,b saved:a,b scheduled-20270301-0710:a,b scheduled-20270301-0810:a,b"
 	all_well a b
 }
+
+@test "a timer without ssh says that it can't check the snapshots" {
+	pools a b w
+	pair
+	on a snapshot create v one
+	DST_SSH=false tick a
+	tells a "snapshots may lack a copy: v@one. The timer can't reach b: "
+	sleep 180
+	tick a
+	all_well a b w
+}

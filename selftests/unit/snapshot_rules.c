@@ -98,6 +98,12 @@ static void check_copies(void)
 		has_source |= is_usable(h) && !h->is_old;
 	for (h = view.holders; has_source && !view.parts && h < view.holders + view.nr; h++)
 		MUST(h->site != SITE_HOME || h->busy || is_usable(h));
+	MUST(old_in_the_way(&view) == NO_INDEX || view.holders[old_in_the_way(&view)].is_old);
+	for (h = view.holders; !view.parts && h < view.holders + view.nr; h++)
+		has_source |= is_usable(h);
+	for (h = view.holders; has_source && !view.parts && h < view.holders + view.nr; h++)
+		MUST(h->site != SITE_HOME || h->busy || is_usable(h) ||
+		     old_in_the_way(&view) != NO_INDEX);
 }
 
 /* Counts the periods that have a snapshot, from the newest one up to that of @times[@last]. */

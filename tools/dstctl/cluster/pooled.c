@@ -245,6 +245,12 @@ const char *why_unusable(const struct machine *machine)
 	return NULL;
 }
 
+/* Only DST 1.0 lists no replicas. */
+bool has_old_release(const struct machine *machine)
+{
+	return !why_unusable(machine) && !json_object_get(machine->view, "replicas");
+}
+
 int check_usable(const struct machine *machine)
 {
 	const char *why = why_unusable(machine);
@@ -306,6 +312,13 @@ const json_t *pool_on(const struct pooled *vol, const struct machine *machine, b
 			 json_object_get(machine->view, "pool");
 }
 
+/* Returns true for a guest's disk, also for a new one. A temporary clone needs no standby. */
+static bool is_for_guest(const struct pooled *vol)
+{
+	return (json_flag(vol->volume, "guest") || option(vol->ctx, "guest")) &&
+	       !option(vol->ctx, "only-read");
+}
+
 /* Like check_fits(), for a node that may be new there. Its pool must have the right class. */
 int check_new_copy(const struct pooled *vol, const struct machine *machine, uint64_t disk_size,
 		   bool witness, bool async)
@@ -316,6 +329,9 @@ int check_new_copy(const struct pooled *vol, const struct machine *machine, uint
 
 	if (check_fits(vol, machine, 0))
 		return EXIT_REFUSED;
+	if (is_for_guest(vol) && has_old_release(machine))
+		return refuse("%s has DST 1.0, which knows no guests' disks. Upgrade it first",
+			      machine->name);
 	if (pool && (witness || copy || is_of_class(pool, class) || (has_snapshots && !*class)))
 		return check_copy_room(pool, machine->name, copy, disk_size, async);
 	if (has_snapshots)

@@ -68,6 +68,23 @@ struct chore next_fill(const struct snapshot_view *s)
 	return (struct chore){ NO_INDEX, NO_INDEX };
 }
 
+/* Returns a machine whose DST 1.0 keeps a home from getting the snapshot, or NO_INDEX. */
+int old_in_the_way(const struct snapshot_view *s)
+{
+	const struct holder_view *h;
+	int source = NO_INDEX, i;
+	bool lacks = false;
+
+	for (i = 0, h = s->holders; i < s->nr; i++, h++) {
+		if (is_home(h) && !is_usable(h) && h->is_old)
+			return i;
+		lacks |= is_home(h) && !is_usable(h);
+		if (is_usable(h) && h->is_old && (!s->parts || has_moved_out(h)))
+			source = i;
+	}
+	return lacks && choose_source(s) == NO_INDEX ? source : NO_INDEX;
+}
+
 /* Returns a machine whose copy the snapshot no longer needs, or NO_INDEX. */
 int next_drop(const struct snapshot_view *s)
 {

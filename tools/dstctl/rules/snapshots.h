@@ -68,6 +68,7 @@ struct chore {
 };
 
 struct chore next_fill(const struct snapshot_view *s);
+int old_in_the_way(const struct snapshot_view *s);
 int next_drop(const struct snapshot_view *s);
 int lacking_copies(const struct snapshot_view *s);
 int survived_failures(const struct snapshot_view *s);

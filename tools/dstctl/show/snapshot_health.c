@@ -42,15 +42,22 @@ void add_snapshot_problems(json_t *entry, const json_t *found)
 	const json_t *differ = json_object_get(found, "differ");
 	json_int_t survive = json_integer_value(json_object_get(found, "survive"));
 	const char *volume = json_text(found, "name"), *why = json_text(found, "why");
+	const char *unlisted = json_text(found, "unlisted"), *upgrade = json_text(found, "upgrade");
 	json_t *problems = json_object_get(entry, "problems");
 	char names[MESSAGE_SIZE];
 
-	if (json_array_size(lacking))
-		add_problem(problems, "snapshot-lacks-copy",
-			    "snapshots lack a copy: %s. DST makes it when a machine can take it%s%s",
+	if (json_array_size(lacking) && *unlisted)
+		add_problem(problems, "snapshot-lacks-copy", "snapshots may lack a copy: %s. %s %s",
+			    names_text(lacking, volume, names), "The timer", unlisted);
+	else if (json_array_size(lacking))
+		add_problem(problems, "snapshot-lacks-copy", "snapshots lack a copy: %s. %s%s%s",
 			    names_text(lacking, volume, names),
+			    *upgrade ? upgrade : "DST makes it when a machine can take it",
 			    *why ? ". The last attempt has failed: " : "", why);
-	if (json_array_size(parts) && survive >= 0)
+	if (json_array_size(parts) && *unlisted)
+		add_problem(problems, "snapshot-lacks-part", "snapshots may lack a part: %s. %s %s",
+			    names_text(parts, volume, names), "The timer", unlisted);
+	else if (json_array_size(parts) && survive >= 0)
 		add_problem(problems, "snapshot-lacks-part",
 			    "snapshots lack a part, and survive the failure of %jd more machine%s: %s. DST does not rebuild a lost part. Clone those that you need, and delete them",
 			    (intmax_t)survive, survive == 1 ? "" : "s",

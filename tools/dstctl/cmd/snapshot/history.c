@@ -181,9 +181,41 @@ bool has_chores(const struct history *h)
 	return has_leftovers(h);
 }
 
+/* Says which machine needs an upgrade before the snapshots can be copied, or returns NULL. */
+const char *awaited_upgrade(const struct history *h)
+{
+	static struct snapshot_view view;
+	const json_t *snapshot;
+	size_t i;
+	int old;
+
+	json_array_foreach(h->snapshots, i, snapshot) {
+		view_snapshot(&view, h, snapshot);
+		old = old_in_the_way(&view);
+		if (old != NO_INDEX)
+			return textf("%s has DST 1.0, which can't copy snapshots. Upgrade it",
+				     h->vol->cluster.all[old].name);
+	}
+	return NULL;
+}
+
+/* Says why a machine with a copy in sync does not list its snapshots, or returns NULL. */
+static const char *why_unlisted(const struct history *h)
+{
+	const struct cluster *cluster = &h->vol->cluster;
+	size_t i;
+
+	for (i = 0; i < cluster->nr; i++)
+		if (h->sites[i] == SITE_LATER && cluster->all[i].away &&
+		    json_is(node_on(h->vol, &cluster->all[i]), "state", "in-sync"))
+			return why_unusable(&cluster->all[i]);
+	return NULL;
+}
+
 /*
  * Returns what the status says: "name", the names of the snapshots that are "lacking" a copy, that
  * lack "parts", and whose copies "differ", and how many failures the first two kinds "survive".
+ * "upgrade" and "unlisted" have the texts of the two functions above.
  */
 json_t *assess_history(const struct history *h)
 {
@@ -207,5 +239,7 @@ json_t *assess_history(const struct history *h)
 			json_array_append(json_object_get(all, "differ"), name);
 	}
 	json_object_set_new(all, "survive", json_integer(least));
+	json_object_set_new(all, "upgrade", json_string(awaited_upgrade(h)));
+	json_object_set_new(all, "unlisted", json_string(why_unlisted(h)));
 	return all;
 }

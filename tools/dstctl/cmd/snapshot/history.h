@@ -28,6 +28,7 @@ bool has_copies(const struct pooled *vol);
 void read_history(struct history *h, bool is_order);
 void view_snapshot(struct snapshot_view *view, const struct history *h, const json_t *snapshot);
 bool has_chores(const struct history *h);
+const char *awaited_upgrade(const struct history *h);
 json_t *assess_history(const struct history *h);
 
 #endif /* DSTCTL_HISTORY_H */

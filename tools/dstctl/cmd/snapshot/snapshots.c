@@ -54,12 +54,6 @@ const json_t *usable_on(const struct machine *machine, const json_t *snapshot)
 	return json_is(lv, "damaged", "all") || may_have_holes(lv) ? NULL : lv;
 }
 
-/* Only DST 1.0 lists no replicas. */
-bool has_old_release(const struct machine *machine)
-{
-	return !json_object_get(machine->view, "replicas");
-}
-
 /* Returns true if no machine has all of a snapshot. */
 bool has_parts(const json_t *snapshot)
 {

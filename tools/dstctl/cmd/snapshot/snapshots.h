@@ -75,7 +75,6 @@ int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *m
 const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot);
 const json_t *ready_on(const struct machine *machine, const json_t *snapshot);
 const json_t *usable_on(const struct machine *machine, const json_t *snapshot);
-bool has_old_release(const struct machine *machine);
 json_t *add_clone_source(struct cluster *cluster, const json_t *lv, json_t *nodes);
 bool is_older_snapshot(const json_t *a, const json_t *b);
 json_t *all_snapshots(struct cluster *cluster);

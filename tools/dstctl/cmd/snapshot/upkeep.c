@@ -223,6 +223,9 @@ void move_snapshots(const struct context *ctx, const json_t *jobs, const char *f
 			continue;
 		read_history(&h, true);
 		plan_family(&a, &h, true);
+		if (awaited_upgrade(&h))
+			warn("warning: some snapshots of volume %s can't move yet: %s", vol.name,
+			     awaited_upgrade(&h));
 	}
 	run_jobs(&a);
 	for (i = 0; i < json_array_size(a.jobs); i++)
