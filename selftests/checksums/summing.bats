@@ -148,10 +148,12 @@ has_summed() { (($(volume_field v checksums_done) >= $1)); }
 }
 
 @test "the summing pass leaves unwritten space alone" {
+	local before
 	real_size=1 made pair --checksums off
+	before=$(disk_reads)
 	dstctl volume set v --checksums on
 	within 30 summed
-	(($(disk_reads) * 4096 < 3 * $(volume_field v written)))
+	((($(disk_reads) - before) * 4096 < 3 * $(volume_field v written)))
 }
 
 @test "if a disk lacks room for the table, the status says how much to add, and that is enough" {
