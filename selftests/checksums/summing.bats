@@ -198,6 +198,8 @@ old_disks() {
 	corpus_data
 	again v "${nodes[@]}"
 	summed
+	# The regions of a node that returns are stale until they are checked (W2).
+	quiet v
 	cold
 	volume_is v format 1.0
 }
