@@ -238,6 +238,8 @@ table_reads() {
 	echo $(($(disk_reads) - before - 1000))
 }
 
+# A late read is hedged, and would count as one of the table.
+# bats test_tags=latency
 @test "the cache spares reads of the table, and gives its memory back under pressure" {
 	real_size=1 made pair
 	scattered write

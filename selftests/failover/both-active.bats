@@ -224,7 +224,8 @@ slowest() {
 # Guards against: the removal waits for the write, the write for the copy, and the copy for its export.
 @test "the export of the primary can be restarted while a write of a standby waits for its copy" {
 	warning_allow 'is down until the node is resumed'
-	cluster --shared --param min_copies=2
+	cluster --shared
+	on a volume set v --param min_copies=2
 	on a node suspend v 0
 	background writes_on b
 	local writer=$background

@@ -59,6 +59,7 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 	at_least "MB/s" "$(rate read --ramp_time=0)" 75
 }
 
+# bats test_tags=latency
 @test "zeroes fill a long link too" {
 	requires module simdisk
 	modprobe simdisk
