@@ -199,7 +199,7 @@ for count in itertools.count(1):
 	pair
 	on a snapshot create v one
 	DST_SSH=false tick a
-	tells a "snapshots may lack a copy: v@one. The timer can't reach b: "
+	tells a "snapshots may lack a copy: v@one. The timer, which has no ssh agent, can't reach b: "
 	sleep 180
 	tick a
 	all_well a b w

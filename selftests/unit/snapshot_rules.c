@@ -104,6 +104,17 @@ static void check_copies(void)
 	for (h = view.holders; has_source && !view.parts && h < view.holders + view.nr; h++)
 		MUST(h->site != SITE_HOME || h->busy || is_usable(h) ||
 		     old_in_the_way(&view) != NO_INDEX);
+	/* The upgrade that the status asks for must help. */
+	if (old_in_the_way(&view) == NO_INDEX)
+		return;
+	for (steps = 0; steps < view.nr; steps++) {
+		view.holders[steps].is_old = false;
+		view.holders[steps].busy = false;
+		if (view.holders[steps].site == SITE_LATER)
+			view.holders[steps].site = SITE_HOME;
+	}
+	view.wanted = view.nr;
+	MUST(next_fill(&view).to != NO_INDEX);
 }
 
 /* Counts the periods that have a snapshot, from the newest one up to that of @times[@last]. */

@@ -35,6 +35,8 @@ const char *lack_text(const struct cluster_view *view, const struct wish *wish, 
 			return textf("has the volume in a pool that has failed (%s)",
 				     "'dstctl pool remove' there gives that up");
 		return "has a node or a former copy of the volume";
+	case LACK_RELEASE:
+		return "has DST 1.0, which can't run the volume";
 	case LACK_CLASS:
 		return textf("has no working pool of %s", class_text(wish->class ?: ""));
 	case LACK_ROOM:

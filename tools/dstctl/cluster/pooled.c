@@ -286,6 +286,19 @@ int share_key(struct pooled *vol, const json_t *machines)
 	return 0;
 }
 
+int refuse_old_for_guest(const struct machine *machine)
+{
+	return refuse("%s has DST 1.0, which knows no guests' disks. Upgrade it first",
+		      machine->name);
+}
+
+/* Returns true for a guest's disk, also for a new one. A temporary clone needs no standby. */
+static bool is_for_guest(const struct pooled *vol)
+{
+	return (json_flag(vol->volume, "guest") || option(vol->ctx, "guest")) &&
+	       !option(vol->ctx, "only-read");
+}
+
 /* Refuses a machine that can't have a copy of @disk_size bytes. */
 int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size)
 {
@@ -294,6 +307,8 @@ int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t
 
 	if (check_usable(machine))
 		return EXIT_REFUSED;
+	if (is_for_guest(vol) && has_old_release(machine))
+		return refuse_old_for_guest(machine);
 	if (json_array_size(json_object_get(machine->view, "copies")) > !!copy ||
 	    (volume && !json_is(volume, "uuid", vol->uuid)))
 		return refuse_with(EEXIST, "%s has another volume %s", machine->name, vol->name);
@@ -312,13 +327,6 @@ const json_t *pool_on(const struct pooled *vol, const struct machine *machine, b
 			 json_object_get(machine->view, "pool");
 }
 
-/* Returns true for a guest's disk, also for a new one. A temporary clone needs no standby. */
-static bool is_for_guest(const struct pooled *vol)
-{
-	return (json_flag(vol->volume, "guest") || option(vol->ctx, "guest")) &&
-	       !option(vol->ctx, "only-read");
-}
-
 /* Like check_fits(), for a node that may be new there. Its pool must have the right class. */
 int check_new_copy(const struct pooled *vol, const struct machine *machine, uint64_t disk_size,
 		   bool witness, bool async)
@@ -329,9 +337,6 @@ int check_new_copy(const struct pooled *vol, const struct machine *machine, uint
 
 	if (check_fits(vol, machine, 0))
 		return EXIT_REFUSED;
-	if (is_for_guest(vol) && has_old_release(machine))
-		return refuse("%s has DST 1.0, which knows no guests' disks. Upgrade it first",
-			      machine->name);
 	if (pool && (witness || copy || is_of_class(pool, class) || (has_snapshots && !*class)))
 		return check_copy_room(pool, machine->name, copy, disk_size, async);
 	if (has_snapshots)

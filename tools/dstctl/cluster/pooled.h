@@ -59,6 +59,7 @@ const json_t *node_on(const struct pooled *vol, const struct machine *machine);
 const char *place_on(const struct pooled *vol, const struct machine *machine);
 const char *why_unusable(const struct machine *machine);
 bool has_old_release(const struct machine *machine);
+int refuse_old_for_guest(const struct machine *machine);
 int check_usable(const struct machine *machine);
 int share_key(struct pooled *vol, const json_t *machines);
 int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size);

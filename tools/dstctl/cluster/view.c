@@ -170,6 +170,7 @@ void view_volume(struct volume_view *volume, const json_t *status, const json_t 
 					    offset, extent),
 		.witness_bytes = disk_size_for(0, offset, extent),
 		.block_size = (uint32_t)json_number(status, "block_size"),
+		.format = json_text(status, "format"),
 	};
 	for_each_node(status, i, node)
 		if (volume->nr < MAX_MACHINES)

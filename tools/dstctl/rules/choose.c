@@ -125,6 +125,8 @@ enum lack lack_of(const struct cluster_view *view, const struct wish *wish, int 
 		return lack;
 	if (marks & (MARK_COPY | MARK_WITNESS | MARK_TAKEN))
 		return LACK_TAKEN;
+	if (wish->new_format && m->is_old)
+		return LACK_RELEASE;
 	if (!pool_for(m, wish))
 		return LACK_CLASS;
 	if (room_on(m, wish) < wish->bytes)

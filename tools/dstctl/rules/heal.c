@@ -13,6 +13,7 @@ struct wish wish_for(const struct volume_view *volume, int node)
 	const struct node_view *old = &volume->nodes[node], *n;
 	struct wish wish = {
 		.witness = old->role == ROLE_WITNESS, .block_size = volume->block_size,
+		.new_format = strcmp(volume->format ?: "", "1.0") > 0,
 		.services = volume->has_services ? SERVICES_WANTED : SERVICES_NONE,
 		.class = volume->class,
 	};

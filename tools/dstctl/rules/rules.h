@@ -111,6 +111,7 @@ enum services_need { SERVICES_NONE, SERVICES_WANTED, SERVICES_NEEDED };
  * @class:	of its volume. NULL and "" mean none
  * @block_size:	of its volume, or 0 for any
  * @witness:	it has no data
+ * @new_format:	DST 1.0 can't run its volume
  * @urgent:	it restores redundancy, so it should not share a link with other rebuilds
  * @ordered:	a person moves it, so an evacuated machine is the last resort
  * @services:	what its machine should have
@@ -122,6 +123,7 @@ struct wish {
 	const char *class;
 	uint32_t block_size;
 	bool witness;
+	bool new_format;
 	bool urgent;
 	bool ordered;
 	enum services_need services;
@@ -140,6 +142,7 @@ enum lack {
 	LACK_WANTED,
 	LACK_SECOND_SITE,
 	LACK_TAKEN,
+	LACK_RELEASE,
 	LACK_CLASS,
 	LACK_ROOM,
 	LACK_SECTORS,
@@ -256,6 +259,7 @@ enum activity { VOLUME_IDLE, VOLUME_DOWN, VOLUME_PAUSED, VOLUME_BUSY };
  * @copy_bytes:	that a copy takes from a pool
  * @witness_bytes: likewise
  * @block_size:	its own
+ * @format:	the oldest release that can run it, or NULL
  * @class:	of its pools. NULL and "" mean none
  * @marks:	for each machine, those of enum mark that @nodes do not tell
  * @move:	the one move that it can have
@@ -273,6 +277,7 @@ struct volume_view {
 	uint64_t copy_bytes;
 	uint64_t witness_bytes;
 	uint32_t block_size;
+	const char *format;
 	const char *class;
 	uint8_t marks[MAX_MACHINES];
 	struct move_view move;

@@ -39,13 +39,19 @@ static int rank_source(const struct holder_view *h)
 	return 2 * (h->holds == HOLDS_GOOD) + (h->site == SITE_HOME);
 }
 
+/* Of a snapshot with parts, only one that no home has can move. */
+static bool has_to_give(const struct snapshot_view *s, const struct holder_view *h)
+{
+	return is_usable(h) &&
+	       (!s->parts || (has_moved_out(h) && !count_at_home(s, h->part, false)));
+}
+
 static int choose_source(const struct snapshot_view *s)
 {
 	const struct holder_view *best = NULL, *h;
 
 	for (h = s->holders; h < s->holders + s->nr; h++)
-		if (is_usable(h) && !h->is_old &&
-		    (!s->parts || (has_moved_out(h) && !count_at_home(s, h->part, false))) &&
+		if (has_to_give(s, h) && !h->is_old &&
 		    (!best || rank_source(h) > rank_source(best)))
 			best = h;
 	return best ? (int)(best - s->holders) : NO_INDEX;
@@ -71,18 +77,20 @@ struct chore next_fill(const struct snapshot_view *s)
 /* Returns a machine whose DST 1.0 keeps a home from getting the snapshot, or NO_INDEX. */
 int old_in_the_way(const struct snapshot_view *s)
 {
+	int source = NO_INDEX, target = NO_INDEX, i;
 	const struct holder_view *h;
-	int source = NO_INDEX, i;
-	bool lacks = false;
 
 	for (i = 0, h = s->holders; i < s->nr; i++, h++) {
-		if (is_home(h) && !is_usable(h) && h->is_old)
-			return i;
-		lacks |= is_home(h) && !is_usable(h);
-		if (is_usable(h) && h->is_old && (!s->parts || has_moved_out(h)))
+		if (has_to_give(s, h))
 			source = i;
+		if (is_home(h) && !is_usable(h) && (target == NO_INDEX || h->is_old))
+			target = i;
 	}
-	return lacks && choose_source(s) == NO_INDEX ? source : NO_INDEX;
+	if (source == NO_INDEX || target == NO_INDEX)
+		return NO_INDEX;
+	if (s->holders[target].is_old)
+		return target;
+	return choose_source(s) == NO_INDEX ? source : NO_INDEX;
 }
 
 /* Returns a machine whose copy the snapshot no longer needs, or NO_INDEX. */

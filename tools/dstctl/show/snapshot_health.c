@@ -7,6 +7,7 @@
 #include "show/show.h"
 
 #define MOST_NAMES	3
+#define TIMER		"The timer, which has no ssh agent,"
 
 /* Returns a text such as "v@a, v@b, v@c and 7 more". */
 static const char *names_text(const json_t *names, const char *volume,
@@ -48,7 +49,7 @@ void add_snapshot_problems(json_t *entry, const json_t *found)
 
 	if (json_array_size(lacking) && *unlisted)
 		add_problem(problems, "snapshot-lacks-copy", "snapshots may lack a copy: %s. %s %s",
-			    names_text(lacking, volume, names), "The timer", unlisted);
+			    names_text(lacking, volume, names), TIMER, unlisted);
 	else if (json_array_size(lacking))
 		add_problem(problems, "snapshot-lacks-copy", "snapshots lack a copy: %s. %s%s%s",
 			    names_text(lacking, volume, names),
@@ -56,7 +57,7 @@ void add_snapshot_problems(json_t *entry, const json_t *found)
 			    *why ? ". The last attempt has failed: " : "", why);
 	if (json_array_size(parts) && *unlisted)
 		add_problem(problems, "snapshot-lacks-part", "snapshots may lack a part: %s. %s %s",
-			    names_text(parts, volume, names), "The timer", unlisted);
+			    names_text(parts, volume, names), TIMER, unlisted);
 	else if (json_array_size(parts) && survive >= 0)
 		add_problem(problems, "snapshot-lacks-part",
 			    "snapshots lack a part, and survive the failure of %jd more machine%s: %s. DST does not rebuild a lost part. Clone those that you need, and delete them",

@@ -67,9 +67,15 @@ static bool is_zero(const char *bytes, size_t len)
 
 static int refuse_elsewhere(struct sending *s, const json_t *snapshot)
 {
-	return refuse_with(EREMOTE, "this machine can't read %s@%s. Run this on %s",
+	const struct machine *m;
+	bool can_send = false;
+
+	for (m = s->cluster.all; m < cluster_end(&s->cluster); m++)
+		can_send |= ready_on(m, snapshot) && !has_old_release(m);
+	return refuse_with(EREMOTE, "this machine can't read %s@%s. Run this on %s%s",
 			   s->ctx->args[0], json_text(snapshot, "snapshot"),
-			   join(holders_of(&s->cluster, snapshot), " or "));
+			   join(holders_of(&s->cluster, snapshot), " or "),
+			   can_send ? "" : ", after its upgrade from DST 1.0");
 }
 
 /* A schedule keeps what the next stream may build on. See pinned_by_streams(). */

@@ -72,6 +72,7 @@ static int take_request(struct request *r)
 		return usage_error(ctx, "give either --copies or parity");
 	r->placement.copies = (int)(r->data ? r->data + r->parity : copies);
 	r->placement.wish.block_size = (uint32_t)block;
+	r->placement.wish.new_format = option(ctx, "guest");
 	r->fails_over = r->placement.copies > 1 && strcmp(option(ctx, "failover") ?: "", "0");
 	return 0;
 }

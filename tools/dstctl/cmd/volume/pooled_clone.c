@@ -87,6 +87,7 @@ static json_t *spread_copies(struct cloning *c, const char *name, json_t *holder
 		return holders;
 	p.copy_bytes = json_number(c->snapshot, "size");
 	p.wish.class = class_of(c->snapshot);
+	p.wish.new_format = option(c->ctx, "guest");
 	for (i = 0; word_at(holders, i); i++) {
 		m = cluster_find(&c->vol.cluster, word_at(holders, i));
 		m = cluster_locate(&s.cluster, m->pool);
@@ -126,6 +127,7 @@ static void choose_witness(struct cloning *c, const char *name, json_t *witnesse
 
 	if (survey_take(&s, NULL))
 		return;
+	wish.new_format = !option(c->ctx, "only-read");
 	wish.bytes = disk_size_for(0, lvm_number(c->snapshot, "data_offset"), 0);
 	for (i = 0; word_at(c->names, i); i++) {
 		m = cluster_find(&c->vol.cluster, word_at(c->names, i));
@@ -194,6 +196,9 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 	if (!ready_on(machine_at(c, 0), c->snapshot))
 		return refuse("%s does not have the snapshot. Begin --on with %s",
 			      word_at(c->names, 0), join(holders, " or "));
+	for (m = cluster->all; option(ctx, "guest") && c->nr < 3 && m < cluster_end(cluster); m++)
+		if (has_old_release(m))
+			return refuse_old_for_guest(m);
 	if (option(ctx, "failover") && c->nr < 3)
 		return refuse("%s needs three machines, and the clone has only %s. %s",
 			      option(ctx, "guest") ? "a guest's disk" : "--failover",
