@@ -140,7 +140,8 @@ filled_pair() {
 	image /dev/a 1 /dev/zero
 	because 0 reconnecting overwritten
 	retry 20 eval "dstctl status v | grep 'volume clear v --accept-data-loss'"
-	dstctl volume clear v --accept-data-loss
+	# The status knows it some milliseconds before the node has been refused.
+	retry 1 dstctl volume clear v --accept-data-loss
 	retry 20 works 0
 	sleep 5
 	dstctl volume stop v --force
