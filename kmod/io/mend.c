@@ -128,6 +128,7 @@ static void examine(struct search *s, u32 leg, unsigned long blocks)
 		if (err == -ENOLINK || err == -ENOMEM ||
 		    dstb_node_gen(node_of(s, leg)) != s->gens[leg]) {
 			s->away |= BIT(leg) & s->current_copies;
+			s->mend->interrupted |= node_of(s, leg) == s->mend->first;
 			return;
 		}
 		singly |= !!err;
@@ -207,12 +208,15 @@ static void repair(struct search *s, u32 leg)
 	unsigned long blocks = s->failing[leg] & ~s->left;
 	struct dstb_node *node = node_of(s, leg);
 	u32 first, end, damaged;
+	int err;
 
 	for (; blocks; blocks &= ~GENMASK(end - 1, first)) {
 		first = __ffs(blocks);
 		end = end_of_io(s, blocks, first);
-		if (transfer(s, REQ_OP_WRITE, leg, first, end)) {
+		err = transfer(s, REQ_OP_WRITE, leg, first, end);
+		if (err) {
 			s->mend->still_wrong = true;
+			s->mend->interrupted |= err == -ENOLINK || err == -ENOMEM;
 			dstb_suspect_report(s->mend->wi,
 					    s->mend->address >> node->set->map.geo.shift);
 			continue;
@@ -278,6 +282,7 @@ static int mend_blocks(struct search *s, u32 blocks, u32 *again)
 	begin(s, blocks);
 	search_copies(s);
 	/* A holder that is away may have a later sum. */
+	s->mend->interrupted |= !confirmed;
 	if (!confirmed)
 		return s->left ? -EAGAIN : 0;
 	for (leg = 0; leg < s->place.nr_legs; leg++)

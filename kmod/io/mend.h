@@ -22,6 +22,7 @@
  * @unreadable:	gets those that no disk has returned
  * @repaired:	gets the number of blocks that were overwritten on disks
  * @still_wrong: gets true if a disk has not taken its repair
+ * @interrupted: gets true if @first may stay wrong for a broken link, or for lack of memory
  */
 struct dstb_mend {
 	struct dstb_write_intent *wi;
@@ -34,6 +35,7 @@ struct dstb_mend {
 	u32 unreadable;
 	u32 repaired;
 	bool still_wrong;
+	bool interrupted;
 };
 
 /* What a block of a shard is worth (C21). */

@@ -46,7 +46,8 @@ static int mend_blocks(const struct reading *r, u32 at, u32 end)
 	err = mend.wanted ? dstb_mend(&mend) : 0;
 	r->copier->mended += mend.repaired * BLOCK;
 	r->copier->still_wrong |= mend.still_wrong;
-	return err ?: mend.unreadable ? -EIO : 0;
+	/* The buffer is right now. A scrub would take that for the disk. */
+	return err ?: mend.interrupted ? -EAGAIN : mend.unreadable ? -EIO : 0;
 }
 
 /* A write may have raced with the read. If that is so again, the caller keeps writes away. */

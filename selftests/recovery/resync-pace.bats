@@ -128,7 +128,32 @@ scrubs_fast() {
 	[ "$(volume_field v scrub_done)" -lt $((24 << 20)) ]
 	retry 60 volume_is v scrub_done "$(volume_field v scrub_total)"
 	volume_is v scrub_skipped 0
-	volume_is v scrub_errors $((32 * 4096))
+	same_bytes /dev/a /dev/b $((32 << 20))
+	# A repair that loses its answer with the connection is not counted.
+	(($(volume_field v scrub_errors) >= 24 * 4096 && $(volume_field v scrub_errors) <= 32 * 4096))
+}
+
+# Guards against: the block is mended only in memory, and the scrub counts its disk as right.
+@test "a scrub repairs each wrong block, whenever its connection breaks" {
+	local n pause
+	pair 18
+	numbered "$BATS_TEST_TMPDIR/data" 16
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	quiet v
+	dmesg_allow 'volume v: scrub: '
+	# All the outages together must not use it up.
+	dstctl volume set v --grace 60
+	slow_link far init delay 20ms
+	for pause in 0.{02..20..2}; do
+		for n in {0..15}; do spoil /dev/b $((n << 20)) 512; done
+		dstctl volume scrub v
+		sleep "$pause"
+		kill_connections init 7700
+		retry 60 volume_is v scrub_done "$(volume_field v scrub_total)"
+		volume_is v scrub_skipped 0
+		same_bytes /dev/a /dev/b $((16 << 20))
+		in_sync v
+	done
 }
 
 @test "regions with one copy left are resynced first, and their node does not wait for the other one" {
