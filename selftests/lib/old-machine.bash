@@ -14,6 +14,7 @@ _programs() { echo /usr/sbin/dstctl /usr/lib/dst /usr/lib/*/libdstbpf.so.1; }
 # install_old MACHINE: also its sshd runs 1.0 from now on. upgrade MACHINE: undoes that
 install_old() {
 	local path
+	warning_allow "$1 has DST 1.0, which can't copy snapshots"
 	for path in $(_programs); do inside "$1" mount --bind "/x/old/root$path" "$path" || return; done
 	[[ $(inside "$1" dstctl --version) == *' 1.0.0'* ]]
 }
