@@ -46,7 +46,7 @@ static int mend_blocks(const struct reading *r, u32 at, u32 end)
 	err = mend.wanted ? dstb_mend(&mend) : 0;
 	r->copier->mended += mend.repaired * BLOCK;
 	r->copier->still_wrong |= mend.still_wrong;
-	/* The buffer is right now. A scrub would take that for the disk. */
+	/* After an interruption the buffer is right, but the disk may still be wrong. */
 	return err ?: mend.interrupted ? -EAGAIN : mend.unreadable ? -EIO : 0;
 }
 

@@ -113,6 +113,8 @@ scrubs_fast() {
 	scrubs_fast
 }
 
+# With late timers the break can hit a repair, which is then not counted. The next test has that case.
+# bats test_tags=latency
 @test "a scrub whose connection breaks counts each difference once" {
 	local n
 	pair 34
@@ -129,8 +131,7 @@ scrubs_fast() {
 	retry 60 volume_is v scrub_done "$(volume_field v scrub_total)"
 	volume_is v scrub_skipped 0
 	same_bytes /dev/a /dev/b $((32 << 20))
-	# A repair that loses its answer with the connection is not counted.
-	(($(volume_field v scrub_errors) >= 24 * 4096 && $(volume_field v scrub_errors) <= 32 * 4096))
+	volume_is v scrub_errors $((32 * 4096))
 }
 
 # Guards against: the block is mended only in memory, and the scrub counts its disk as right.
@@ -141,7 +142,7 @@ scrubs_fast() {
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	quiet v
 	dmesg_allow 'volume v: scrub: '
-	# All the outages together must not use it up.
+	# The outages together must stay within the grace time.
 	dstctl volume set v --grace 60
 	slow_link far init delay 20ms
 	for pause in 0.{02..20..2}; do
